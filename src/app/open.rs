@@ -1,7 +1,6 @@
 //! Opens the node. A start of `redis-server` may begin with the data of Redis.
 
-use std::io;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,13 +13,11 @@ use super::setup::Setup;
 use crate::boxed::{boxed, spawn_blocking};
 use crate::bucket::Location;
 use crate::clock::SystemClock;
-use crate::commands::offline::Offline;
 use crate::config::{RedisServer, place_sizing};
-use crate::disk::{Disk, Real};
-use crate::import;
-use crate::model::{Level, RegistryChange};
-use crate::raft::{Node, OpenError, Options, Restore, Seed, find_backup};
-use crate::redis_files::{Folder, Saver, note_first_load, reload, report_older_files, report_unknown_files};
+use crate::disk::Real;
+use crate::model::Level;
+use crate::raft::{self, Node, OpenError, Options, Restore};
+use crate::redis_files::{Folder, Role, Start};
 
 /// How long `redis-server` waits for a directory that is locked. The server before it may still be stopping.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(5);
@@ -34,13 +31,6 @@ pub(super) struct Opened {
     pub(super) setup: Setup,
     pub(super) redis: Option<Arc<Process>>,
     _temporary: Option<TemporaryDir>,
-}
-
-/// The keys with which a new node begins.
-struct Converted {
-    /// The file of Redis.
-    source: PathBuf,
-    seed: Restore,
 }
 
 /// Call this on the runtime of raft.
@@ -76,34 +66,38 @@ pub(super) async fn open(mut setup: Setup) -> Result<Opened, Error> {
 }
 
 async fn open_redis(setup: &Setup, server: &RedisServer) -> Result<Opened, Error> {
-    let folder = Folder::new(server, &setup.config.data_dir);
-    let is_new = is_first_start(setup);
-    let mut converted = None;
-    let mut reason = None;
-    let files = folder.clone();
-    if is_new {
-        converted = blocking(setup, move |setup| Ok(convert_old_files(setup, &files)?)).await?;
-    } else if setup.is_single_redis() {
-        reason = blocking(setup, move |setup| Ok(reload(&files, setup.config.wal)?)).await?;
-    } else {
-        reason = Some("this node is a member of a cluster".to_owned());
-    }
-    let node = open_node(setup, converted.as_ref().map(|converted| converted.seed.clone())).await?;
-    let opened = node.clone();
-    let saver = blocking(setup, move |setup| {
-        seed(setup).remove()?;
-        if setup.is_single_redis() {
-            opened.mark_standalone()?;
-            report_older_files(&folder, &opened);
-        }
-        match converted {
-            Some(converted) => note_first_load(&folder, &converted.source, &opened),
-            None => report_unknown_files(&folder, reason.as_deref()),
-        }
-        Ok(Saver::new(opened, folder))
-    });
-    let redis = Some(Process::new(server.clone(), saver.await?));
+    let start = start(setup, server);
+    let before = start.clone();
+    let prepared = blocking(setup, move |_| Ok(before.prepare()?)).await?;
+    let is_new = start.is_first || prepared.seed.is_some();
+    let opened = open_node(setup, prepared.seed.clone()).await;
+    let (node, saver) = blocking(setup, move |_| Ok(start.finish(prepared, opened)?)).await?;
+    let redis = Some(Process::new(server.clone(), saver));
     Ok(Opened { node, is_new, setup: setup.clone(), redis, _temporary: None })
+}
+
+fn start(setup @ Setup { config, extras, .. }: &Setup, server: &RedisServer) -> Start {
+    let peer = &config.peer;
+    let role = match peer.listen.map(|listen| peer.advertise.clone().unwrap_or(listen.to_string())) {
+        None => Role::Single,
+        Some(_) if !peer.has_others() => Role::Founder,
+        Some(own) if peer.seeds.contains(&own) => Role::Seed,
+        Some(_) => Role::Joiner,
+    };
+    let restore_from = config.restore_from.as_ref().map(|restore| restore.file.clone());
+    Start {
+        folder: Folder::new(Arc::new(Real), server, &config.data_dir),
+        wal: config.wal,
+        role,
+        choice: server.start_from,
+        is_first: is_first_start(setup),
+        has_login: server.needs_login() || config.service.accounts.required,
+        restore_from: restore_from.filter(|from| !is_automatic_restore(setup, from)),
+        // A lower level lacks some of the commands that load the files.
+        level: config.max_level.max(Level::CEILING),
+        registry: extras.raft.registry.clone(),
+        is_cluster_mode: config.resp.cluster_mode,
+    }
 }
 
 async fn blocking<T: Send + 'static>(
@@ -136,13 +130,9 @@ async fn open_node(setup: &Setup, seed: Option<Restore>) -> Result<Node, OpenErr
     .await
 }
 
-fn is_first_start(setup: &Setup) -> bool {
+pub(super) fn is_first_start(setup: &Setup) -> bool {
     // The node reports a directory that cannot be read.
-    seed(setup).is_first_start().unwrap_or(true)
-}
-
-fn seed(setup: &Setup) -> Seed {
-    Seed::new(Arc::new(Real), &setup.config.data_dir)
+    raft::is_first_start(Arc::new(Real), &setup.config.data_dir).unwrap_or(true)
 }
 
 /// Whether the node would restore from the place of its own backups. That setting is permanent and guards against a lost
@@ -150,50 +140,4 @@ fn seed(setup: &Setup) -> Seed {
 fn is_automatic_restore(setup: &Setup, from: &Path) -> bool {
     let Ok(Some(source)) = Location::of_path(from) else { return false };
     setup.extras.backup.as_ref().is_some_and(|schedule| schedule.location == source)
-}
-
-fn convert_old_files(setup: &Setup, folder: &Folder) -> Result<Option<Converted>, OpenError> {
-    let files = folder.existing();
-    let [file, others @ ..] = files.as_slice() else { return Ok(None) };
-    if let Some(Restore { file: from, .. }) = &setup.config.restore_from
-        && !is_automatic_restore(setup, from)
-        && find_backup(&Real, from, None)?.is_some()
-    {
-        return Ok(None);
-    }
-    let failed = |reason: String| {
-        OpenError::io(
-            file,
-            io::Error::other(format!(
-                "{reason}. Nothing is loaded: move the file away to start without its keys"
-            )),
-        )
-    };
-    if setup.config.peer.has_others() {
-        let peer = &setup.config.peer;
-        let own = peer.advertise.clone().or(peer.listen.map(|listen| listen.to_string()));
-        if !own.is_some_and(|own| peer.seeds.contains(&own)) {
-            tracing::warn!(file = %file.display(), "the data of Redis is not loaded: this node joins the cluster of its seeds");
-            return Ok(None);
-        }
-        // Another seed might create the cluster, without these keys.
-        return Err(failed(
-            "a node that loads data of Redis must be its own only seed (cluster.seeds)".to_owned(),
-        ));
-    }
-    let seed = seed(setup).write(|| {
-        tracing::info!(file = %file.display(), "loading the data of Redis");
-        for other in others {
-            tracing::info!(file = %other.display(), "this file is not loaded: `appendonly` selects the other one");
-        }
-        // A missing permission has an error of its own, with advice.
-        Real.open_read(file).map_err(|error| OpenError::io(file, error))?;
-        let mut store = Offline::at_level(setup.config.max_level.max(Level::CEILING));
-        if folder.is_of_standalone(file) && !setup.config.resp.cluster_mode {
-            store.register(&[RegistryChange::announce_cluster(false)]);
-        }
-        store.register(&setup.extras.raft.registry);
-        import::into_store(file, store, folder.unsupported).map_err(|error| failed(error.to_string()))
-    })?;
-    Ok(Some(Converted { source: file.into(), seed }))
 }

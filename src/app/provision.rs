@@ -15,14 +15,17 @@ use super::setup::Setup;
 use crate::boxed::spawn_blocking;
 use crate::config::read_users;
 use crate::disk::Real;
-use crate::model::{Assignment, RegistryChange};
-use crate::service::{Code, Error, Gate, Kv};
+use crate::model::{Assignment, Principal, RegistryChange};
+use crate::service::{Code, Consistency, Error, Gate, Kv};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const RETRY_DELAY: Duration = Duration::from_millis(100);
 
 /// A conflict that outlasts so many retries is no race with another member.
 const MAX_CONFLICTS: usize = 2;
+
+/// The ACL rules of a user.
+type Rules = Vec<Vec<u8>>;
 
 pub(super) struct Provision {
     admin: Option<FirstAdmin>,
@@ -31,7 +34,7 @@ pub(super) struct Provision {
     /// The settings of a new cluster. The cluster of a `redis-server` is older: it begins as a single server.
     seeds: Vec<RegistryChange>,
     users_dir: Option<PathBuf>,
-    applied: BTreeMap<String, Vec<Vec<u8>>>,
+    applied: BTreeMap<String, Rules>,
     errors: BTreeSet<String>,
     /// Whether an invalid declaration keeps the node unready. It must not take a running cluster down.
     is_new: bool,
@@ -72,7 +75,7 @@ impl Provision {
         }
         let mut errors = BTreeSet::new();
         if let Some(assignments) = &self.assignments {
-            let user = settle(|| kv.accounts.prepare_configured_users()).await;
+            let user = settle(|| store_configured_users(kv)).await;
             kv.accounts.end_default_user_wait();
             let settings = settle(|| kv.settings.configure(assignments)).await;
             match user.and(settings).and(settle(|| self.seed(kv)).await) {
@@ -131,9 +134,7 @@ impl Provision {
 
     /// Returns the errors. An invalid user does not hold up the others.
     async fn declare_users(&mut self, kv: &Kv, directory: &Path) -> Vec<String> {
-        let directory = directory.to_owned();
-        let read = spawn_blocking(move || read_users(&Real, &directory)).await;
-        let users = match read.unwrap_or_else(|panic| Err(panic.to_string())) {
+        let users = match read_users_dir(directory).await {
             Ok(users) => users,
             Err(error) => return vec![error],
         };
@@ -142,8 +143,9 @@ impl Provision {
         for (name, rules) in users {
             match rules {
                 Ok(rules) if self.applied.get(&name) == Some(&rules) => {}
-                Ok(rules) => match settle(|| kv.accounts.declare_user(&name, &rules)).await {
-                    Ok(()) => _ = self.applied.insert(name, rules),
+                Ok(rules) => match settle(|| declare_user(kv, directory, &name, &rules)).await {
+                    Ok(true) => _ = self.applied.insert(name, rules),
+                    Ok(false) => {}
                     Err(error) => errors.push(format!("{name}.acl: {error}")),
                 },
                 Err(error) => errors.push(error),
@@ -153,10 +155,35 @@ impl Provision {
     }
 }
 
+/// Reads the `aclfile` again once there is a quorum, because other members may have loaded a newer one during the wait.
+async fn store_configured_users(kv: &Kv) -> Result<(), Error> {
+    kv.access.settle(&Principal::Node, Consistency::Linearizable).await?;
+    let redis = kv.redis.as_ref().filter(|_| kv.members.peer_addresses().len() > 1);
+    kv.accounts.prepare_configured_users(redis.and_then(|redis| redis.read_users()).transpose()?).await
+}
+
+/// Returns false, and stores nothing, if the user's file has changed during the wait for a quorum.
+async fn declare_user(kv: &Kv, directory: &Path, name: &str, rules: &Rules) -> Result<bool, Error> {
+    kv.access.settle(&Principal::Node, Consistency::Linearizable).await?;
+    if read_users_dir(directory).await.is_ok_and(|users| users.get(name) != Some(&Ok(rules.clone()))) {
+        return Ok(false);
+    }
+    kv.accounts.declare_user(name, rules).await.map(|()| true)
+}
+
+async fn read_users_dir(directory: &Path) -> Result<BTreeMap<String, Result<Rules, String>>, String> {
+    let directory = directory.to_owned();
+    spawn_blocking(move || read_users(&Real, &directory)).await.unwrap_or_else(|panic| Err(panic.to_string()))
+}
+
 /// Repeats an idempotent step through elections, and through races with other members.
-async fn settle<F: Future<Output = Result<(), Error>>>(step: impl Fn() -> F) -> Result<(), String> {
+async fn settle<T, F: Future<Output = Result<T, Error>>>(step: impl Fn() -> F) -> Result<T, String> {
     let mut conflicts = 0;
-    while let Err(error) = step().await {
+    loop {
+        let error = match step().await {
+            Ok(done) => return Ok(done),
+            Err(error) => error,
+        };
         match error.code() {
             Code::NoLeader | Code::Unavailable | Code::Overloaded | Code::UnknownOutcome => {}
             Code::Conflict if conflicts < MAX_CONFLICTS => conflicts += 1,
@@ -164,5 +191,4 @@ async fn settle<F: Future<Output = Result<(), Error>>>(step: impl Fn() -> F) -> 
         }
         sleep(RETRY_DELAY).await;
     }
-    Ok(())
 }

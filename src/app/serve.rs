@@ -10,12 +10,12 @@ use tokio::time::Instant;
 use super::error::Error;
 use super::listeners::{Listening, administer, listen, listen_to_probes};
 use super::memory::MemorySampler;
-use super::open::{Opened, open};
+use super::open::{Opened, is_first_start, open};
 use super::provision::Provision;
 use super::redis::announce_ready;
 use super::reload::{Reread, end_of_maintenance, follow_hang_ups};
 use super::setup::Setup;
-use super::stop::{Resources, stop};
+use super::stop::{Resources, check_early_stop, stop};
 use super::warnings::{report, report_container};
 use crate::boxed::boxed;
 use crate::clock::SystemClock;
@@ -104,6 +104,7 @@ async fn run(loaded: Loaded, reread: Reread, setup: &Setup, raft: Handle) -> Res
     tasks.spawn("hang-ups", follow_hang_ups(HangUps::listen()?, loaded, reread, tasks.stopped()));
     let Listening { redis_address, cluster_port, loopback, starting, welcome } =
         listen(setup, &gate, &tasks).await?;
+    let is_new = is_first_start(setup);
     let opening = raft.spawn(boxed(open(setup.clone())));
     let abort = opening.abort_handle();
     let assembled = async {
@@ -117,7 +118,7 @@ async fn run(loaded: Loaded, reread: Reread, setup: &Setup, raft: Handle) -> Res
             tracing::info!(signal, "stopping before the node has started");
             abort.abort();
             tasks.stop(Instant::now() + AFTER_FAILURE).await;
-            return Ok(());
+            return if is_new { Ok(()) } else { check_early_stop(setup, signal) };
         }
     };
     let Opened { node, setup, .. } = &opened;
@@ -150,16 +151,12 @@ async fn run(loaded: Loaded, reread: Reread, setup: &Setup, raft: Handle) -> Res
         failure = node.failed() => Err(Error::from(failure)),
         () = tasks.broken() => Err(Error::Broken("a listener".to_owned())),
     };
-    let signal = match ended {
-        Ok(signal) => signal,
-        Err(error) => {
-            gate.drain();
-            tasks.stop(Instant::now() + AFTER_FAILURE).await;
-            return Err(error);
-        }
-    };
     // Drain first: whoever reads the log line below must find the node unready.
     gate.drain();
+    if ended.is_err() {
+        tasks.stop(Instant::now() + AFTER_FAILURE).await;
+    }
+    let signal = ended?;
     tracing::info!(signal, "stopping");
     tokio::select! {
         stopped = stop(&opened, signal, &tasks, &gate, Resources { history, socket, exporter }) => stopped,

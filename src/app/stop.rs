@@ -7,8 +7,10 @@ use tokio::time::Instant;
 
 use super::error::Error;
 use super::open::Opened;
+use super::redis::files_of_stop;
+use super::setup::Setup;
 use crate::boxed::spawn_blocking;
-
+use crate::config::RedisServer;
 use crate::disk::SocketName;
 use crate::history::History;
 use crate::service::Gate;
@@ -60,11 +62,24 @@ pub(super) async fn stop(
     tokio::time::timeout_at(deadline, opened.node.clone().close()).await.map_err(|_| Error::Deadline)??;
     // The history is not worth a late end.
     let _ = tokio::time::timeout_at(deadline, spawn_blocking(move || history.close())).await;
-    saved.map_err(|reason| {
-        io::Error::other(format!("{reason}. The store is whole, but Redis would load older data"))
-    })?;
+    saved.map_err(|reason| unsaved(&reason))?;
     tracing::info!("stopped");
     Ok(())
+}
+
+/// Fails if a single server that stops before its store has opened would have saved.
+pub(super) fn check_early_stop(setup: &Setup, signal: &str) -> Result<(), Error> {
+    let Some(RedisServer { values, .. }) = setup.redis.as_ref().filter(|_| setup.is_single_redis()) else {
+        return Ok(());
+    };
+    if files_of_stop(values, values.saves_on(signal)).is_empty() {
+        return Ok(());
+    }
+    Err(unsaved("the server has stopped during its start, and has not saved"))
+}
+
+fn unsaved(reason: &str) -> Error {
+    io::Error::other(format!("{reason}. The store is whole, but Redis may load older data")).into()
 }
 
 async fn drain(opened: &Opened, tasks: &Tasks, gate: &Gate, deadline: Instant) {

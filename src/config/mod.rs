@@ -37,8 +37,8 @@ pub(crate) use memory::{spare_bytes as spare_memory_bytes, stat_file as memory_s
 pub use open_files::{fit as fit_open_files, raise as raise_open_files};
 pub use origin::Origin;
 pub(crate) use redis::{
-    RedisPaths, RedisServer, SavePoint, Values as RedisValues, closes_default_user, is_redis_argument,
-    read_acl_file, read_users,
+    RedisPaths, RedisServer, SavePoint, StartFrom, Values as RedisValues, closes_default_user,
+    is_redis_argument, read_acl_file, read_users,
 };
 pub use settings::{Config, FirstAdmin};
 pub use size::Size;

@@ -36,9 +36,6 @@ pub(crate) use read_only::ReadOnly;
 pub use real::Real;
 pub(crate) use real::{is_tmpfs, parent};
 pub use replace::{TEMPORARY, publish, replace};
-pub(crate) use shared::{
-    create_shared, create_shared_dir, hard_link, is_own_dir, is_same_device, is_writable, modified_s,
-    restrict_umask,
-};
+pub(crate) use shared::{SharedDisk, create_shared, is_own_dir, is_writable, restrict_umask};
 pub(crate) use socket::listen_on;
 pub use socket::{SocketName, connect_at, listen_at};

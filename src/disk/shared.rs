@@ -12,11 +12,58 @@ use std::{fs, io};
 use rustix::fs::{Access, Mode, OFlags};
 use rustix::process::{geteuid, umask};
 
-use super::contract::File;
-use super::real::{Handle, parent};
+use super::contract::{Disk, File};
+use super::real::{Handle, Real, parent};
 
 /// The umask with which the process has started, once it has another.
 static INHERITED_UMASK: OnceLock<Mode> = OnceLock::new();
+
+/// A disk with the operations for such files. They are not part of [`Disk`], which other crates may implement.
+pub(crate) trait SharedDisk: Disk {
+    /// Creates a file that must not exist yet.
+    fn create_shared(&self, path: &Path) -> io::Result<Arc<dyn File>>;
+
+    /// Creates a directory, durably, unless it exists.
+    fn create_shared_dir(&self, path: &Path) -> io::Result<()>;
+
+    /// Gives a file a second name, which must not exist yet.
+    fn hard_link(&self, from: &Path, to: &Path) -> io::Result<()>;
+
+    /// The time of the last change of a file, in Unix milliseconds.
+    fn modified_ms(&self, path: &Path) -> Option<u64>;
+
+    fn is_same_device(&self, one: &Path, other: &Path) -> io::Result<bool>;
+}
+
+impl SharedDisk for Real {
+    fn create_shared(&self, path: &Path) -> io::Result<Arc<dyn File>> {
+        create_shared(path)
+    }
+
+    fn create_shared_dir(&self, path: &Path) -> io::Result<()> {
+        if fs::exists(path)? {
+            return Ok(());
+        }
+        fs::create_dir(path)?;
+        let directory =
+            rustix::fs::open(path, OFlags::DIRECTORY | OFlags::NOFOLLOW | OFlags::CLOEXEC, Mode::empty())?;
+        share(&directory.into(), path, 0o755);
+        fs::File::open(parent(path))?.sync_all()
+    }
+
+    fn hard_link(&self, from: &Path, to: &Path) -> io::Result<()> {
+        fs::hard_link(from, to)
+    }
+
+    fn modified_ms(&self, path: &Path) -> Option<u64> {
+        let modified = fs::metadata(path).ok()?.modified().ok()?;
+        modified.duration_since(std::time::UNIX_EPOCH).ok()?.as_millis().try_into().ok()
+    }
+
+    fn is_same_device(&self, one: &Path, other: &Path) -> io::Result<bool> {
+        Ok(fs::metadata(one)?.dev() == fs::metadata(other)?.dev())
+    }
+}
 
 /// Keeps files private that libraries create.
 pub(crate) fn restrict_umask() {
@@ -28,18 +75,6 @@ pub(crate) fn create_shared(path: &Path) -> io::Result<Arc<dyn File>> {
     let file = fs::File::create_new(path)?;
     share(&file, path, 0o666);
     Ok(Arc::new(Handle(file)))
-}
-
-/// Creates a directory, durably, unless it exists.
-pub(crate) fn create_shared_dir(path: &Path) -> io::Result<()> {
-    if fs::exists(path)? {
-        return Ok(());
-    }
-    fs::create_dir(path)?;
-    let directory =
-        rustix::fs::open(path, OFlags::DIRECTORY | OFlags::NOFOLLOW | OFlags::CLOEXEC, Mode::empty())?;
-    share(&directory.into(), path, 0o755);
-    fs::File::open(parent(path))?.sync_all()
 }
 
 /// Errors do not count, because some file systems have neither modes nor owners.
@@ -56,16 +91,6 @@ fn share(file: &fs::File, path: &Path, mode: u32) {
     }
 }
 
-/// Gives a file a second name, which must not exist yet.
-pub(crate) fn hard_link(from: &Path, to: &Path) -> io::Result<()> {
-    fs::hard_link(from, to)
-}
-
-/// The Unix time of the last change of a file.
-pub(crate) fn modified_s(path: &Path) -> Option<u64> {
-    fs::metadata(path).ok()?.mtime().try_into().ok()
-}
-
 pub(crate) fn is_writable(directory: &Path) -> bool {
     rustix::fs::access(directory, Access::WRITE_OK).is_ok()
 }
@@ -73,8 +98,4 @@ pub(crate) fn is_writable(directory: &Path) -> bool {
 /// Whether this is a directory of the user of this process, and no link to one.
 pub(crate) fn is_own_dir(path: &Path) -> bool {
     fs::symlink_metadata(path).is_ok_and(|found| found.is_dir() && found.uid() == geteuid().as_raw())
-}
-
-pub(crate) fn is_same_device(one: &Path, other: &Path) -> io::Result<bool> {
-    Ok(fs::metadata(one)?.dev() == fs::metadata(other)?.dev())
 }

@@ -17,7 +17,7 @@ use super::server::write;
 use crate::client::read_command;
 use crate::commands::offline::{self, Offline};
 use crate::commands::renames;
-use crate::disk::{Disk, Real};
+use crate::disk::Disk;
 use crate::model::{Database, Key, Timestamp};
 use crate::rdb::{self, Head, Item, Visit, payload};
 use crate::store::Entry;
@@ -35,8 +35,8 @@ pub(super) struct Replay {
 }
 
 /// The files of an append-only directory or of its manifest, in order. `None` for any other path.
-pub(crate) fn manifest(path: &Path) -> Result<Option<Vec<PathBuf>>, Error> {
-    let manifest = match Real.read_dir(path) {
+pub(crate) fn manifest(disk: &dyn Disk, path: &Path) -> Result<Option<Vec<PathBuf>>, Error> {
+    let manifest = match disk.read_dir(path) {
         Ok(names) => match &names.iter().filter(|name| name.ends_with(MANIFEST)).collect::<Vec<_>>()[..] {
             [name] => path.join(name),
             _ => {
@@ -51,7 +51,7 @@ pub(crate) fn manifest(path: &Path) -> Result<Option<Vec<PathBuf>>, Error> {
         Err(_) => return Ok(None),
     };
     let name = manifest.display();
-    let bytes = Real.read_to_end(&manifest, MAX_MANIFEST_BYTES).map_err(|error| match error.kind() {
+    let bytes = disk.read_to_end(&manifest, MAX_MANIFEST_BYTES).map_err(|error| match error.kind() {
         ErrorKind::FileTooLarge => Error::Rejected(format!("{name} exceeds {MAX_MANIFEST_BYTES} bytes")),
         _ => Error::Io(format!("cannot read {name}: {error}")),
     })?;
@@ -79,6 +79,7 @@ pub(crate) fn manifest(path: &Path) -> Result<Option<Vec<PathBuf>>, Error> {
 
 /// Visits all but the keys, which stay in the result. `first` is the first file, if it is open already.
 pub(super) fn read(
+    disk: &dyn Disk,
     paths: &[PathBuf],
     mut first: Option<Opened>,
     progress: Progress,
@@ -87,7 +88,7 @@ pub(super) fn read(
 ) -> Result<Replay, Error> {
     let mut replay = Replay::default();
     for path in paths {
-        let (start, mut input) = first.take().map_or_else(|| open(path, progress, "replay"), Ok)?;
+        let (start, mut input) = first.take().map_or_else(|| open(disk, path, progress, "replay"), Ok)?;
         let mut offset = 0;
         if rdb::is_rdb(&start) {
             offset = rdb::read(&mut input, &mut |item| {

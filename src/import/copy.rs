@@ -7,6 +7,7 @@ use super::options::{Meter, Options, Progress, Unit};
 use super::passes::Passes;
 use super::report::{Omission, Report};
 use super::server::layout::Layout;
+use super::server::order::Turn;
 use super::server::store::Store;
 use super::server::value::{Detail, Words};
 use super::server::{libraries, sources};
@@ -54,8 +55,12 @@ impl Copy {
         let progress = self.progress;
         self.each_source(|passes, databases| {
             copy_libraries(passes)?;
-            copy(passes, databases, evicted, progress)
-        })
+            copy(passes, databases, Turn::Data, evicted, progress)
+        })?;
+        while let Some(turn) = self.passes.turns.pop_first() {
+            self.each_source(|passes, databases| copy(passes, databases, turn, evicted, progress))?;
+        }
+        Ok(())
     }
 
     /// Returns the report of all passes so far, and forgets them.
@@ -104,6 +109,7 @@ fn copy_libraries(passes: &mut Passes) -> Result<(), Error> {
 fn copy(
     passes: &mut Passes,
     databases: &BTreeMap<u32, u64>,
+    turn: Turn,
     evicted: u64,
     progress: Progress,
 ) -> Result<(), Error> {
@@ -115,7 +121,7 @@ fn copy(
         }
         passes.remove_temporary_keys()?;
         let copied = pages.visit(passes, |passes, keys| {
-            passes.copy(keys)?;
+            passes.copy(keys, turn)?;
             passes.target.check_evictions(evicted)
         });
         // After a lost connection, the next run removes the temporary keys.

@@ -21,7 +21,7 @@ pub(crate) fn from_file(options: &Options) -> Result<Report, Error> {
         // The message omits the path, which may be a mistyped URL with a password.
         return Err(Error::Invalid("SOURCE: no such file; give a server as redis://HOST:PORT".to_owned()));
     }
-    let reader = Reader::open(path, options.progress)?;
+    let reader = Reader::open(&Real, path, options.progress)?;
     let mut target = connect::target(options, None)?;
     let layout = Layout::read(&mut target)?;
     let mut warnings = Vec::new();

@@ -8,7 +8,7 @@ use flate2::bufread::MultiGzDecoder;
 
 use super::error::Error;
 use super::options::{Meter, Progress, Unit};
-use crate::disk::{File, Real};
+use crate::disk::{Disk, File};
 use crate::{bucket, rdb};
 
 const BUFFER_BYTES: usize = 256 << 10;
@@ -18,12 +18,17 @@ const GZIP_MAGIC: [u8; 2] = [0x1F, 0x8B];
 pub(super) type Opened = (Vec<u8>, Box<dyn BufRead>);
 
 /// Opens a file, or standard input for `-`, and decompresses gzip. `step` is the name for `progress`.
-pub(super) fn open(path: &Path, progress: Progress, step: &'static str) -> Result<Opened, Error> {
+pub(super) fn open(
+    disk: &dyn Disk,
+    path: &Path,
+    progress: Progress,
+    step: &'static str,
+) -> Result<Opened, Error> {
     let open = || -> io::Result<Opened> {
         let raw: Box<dyn Read> = if path == Path::new("-") {
             Box::new(Metered::new(progress, step, io::stdin(), None))
         } else {
-            let file = bucket::open_read(&Real, path)?;
+            let file = bucket::open_read(disk, path)?;
             let length = file.len()?;
             Box::new(Metered::new(progress, step, Sequential { file, at: 0 }, Some(length)))
         };

@@ -10,6 +10,7 @@ use super::report::Report;
 use super::server::layout::Layout;
 use super::server::libraries;
 use super::server::link::{bytes, count};
+use super::server::order::Turn;
 use super::server::store::{EVICTED, Store, now_ms};
 use super::server::value::{TEXT_END, stable_hash};
 use super::server::write::{self, CONFLICT};
@@ -50,6 +51,8 @@ pub(super) struct Loader<'a> {
     /// The batch whose replies are outstanding.
     sent: Vec<Small>,
     large: Option<Large>,
+    /// The latest turn of a key so far.
+    turn: Turn,
     evicted: u64,
     now_ms: u64,
     /// The number of keys that the target must have, by the minute of their deadline.
@@ -74,6 +77,7 @@ impl<'a> Loader<'a> {
             batch_bytes: 0,
             sent: Vec::new(),
             large: None,
+            turn: Turn::Data,
             evicted,
             now_ms: now_ms(),
             expected: BTreeMap::new(),
@@ -101,6 +105,13 @@ impl<'a> Loader<'a> {
     }
 
     fn take(&mut self, item: Item<'_>) -> Result<(), Error> {
+        if let Item::Piece(head, piece) | Item::Last(head, piece) = &item
+            && Turn::of(piece.kind, &head.key) > self.turn
+        {
+            // A large key passes the batch, and shards run their parts of a batch side by side.
+            self.flush()?;
+            self.turn = Turn::of(piece.kind, &head.key);
+        }
         match item {
             // A failure that names no key may concern the chosen ones.
             Item::Skipped(head, reason) if head.key.is_empty() && self.large.is_none() => {

@@ -8,6 +8,7 @@ use super::reader::Reader;
 use super::server::store::now_ms;
 use super::server::write::no_database;
 use crate::commands::offline::{Offline, library_name};
+use crate::disk::Disk;
 use crate::model::{Database, RegistryChange, Timestamp};
 use crate::rdb::{Head, Item, Origin};
 use crate::store::Store;
@@ -34,13 +35,18 @@ struct Failures {
 }
 
 /// Adds the contents of a file to `store`. The error, or else a warning, names the keys that cannot be loaded.
-pub(crate) fn into_store(path: &Path, mut store: Offline, unsupported: Unsupported) -> Result<Store, Error> {
+pub(crate) fn into_store(
+    disk: &dyn Disk,
+    path: &Path,
+    mut store: Offline,
+    unsupported: Unsupported,
+) -> Result<Store, Error> {
     let now = Timestamp(now_ms());
     let mut warnings = Vec::new();
     let mut failures = Failures::default();
     let mut origin = Origin::default();
     let replay =
-        Reader::open(path, |_, _| Box::new(|_, _| {}))?.read_or_replay(&mut warnings, &mut |item| {
+        Reader::open(disk, path, |_, _| Box::new(|_, _| {}))?.read_or_replay(&mut warnings, &mut |item| {
             match item {
                 Item::Aux(..) => origin.note(&item),
                 Item::Library(source) => {

@@ -1,12 +1,13 @@
 //! The two passes over the keys of a database: the copy, and the comparison.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
 use super::error::{Error, KeyError};
 use super::options::Options;
 use super::report::Report;
 use super::server::layout::{Layout, MARK, is_internal};
 use super::server::link::Reply;
+use super::server::order::Turn;
 use super::server::store::{PART_BYTES, Store, now_ms, part_elements};
 use super::server::value::{Detail, Entry, Kind, Words, hash, stable_text_hash};
 use super::server::write::CONFLICT;
@@ -24,6 +25,8 @@ const SURPLUS: &str = "only the target has it: delete it there, and run the impo
 /// The last step for a key.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum State {
+    /// It is copied in a later scan.
+    Waiting(Turn),
     Visited,
     Compared,
     Listed,
@@ -44,6 +47,8 @@ pub(super) struct Passes {
     pub(super) overwrite: bool,
     pub(super) pattern: Option<String>,
     pub(super) detail: Detail,
+    /// The turns for which keys wait.
+    pub(super) turns: BTreeSet<Turn>,
     layout: Layout,
     database: Database,
     /// The start of the labels of temporary keys. It names the source and the pattern, so that imports can run together.
@@ -70,6 +75,7 @@ impl Passes {
             overwrite: options.overwrite,
             pattern: options.pattern.clone(),
             detail: Detail::All,
+            turns: BTreeSet::new(),
             layout,
             database: Database::DEFAULT,
             started_ms: now_ms(),
@@ -97,12 +103,19 @@ impl Passes {
         self.target.remove_matching(&format!("*{MARK}{}*", self.prefix))
     }
 
-    /// Copies a page of keys: the small ones in one pipeline, the large ones one by one.
-    pub(super) fn copy(&mut self, mut keys: Words) -> Result<(), Error> {
-        keys.retain(|key| self.advance(key, State::Visited));
+    /// Copies those keys of a page whose turn it is: the small ones in one pipeline, the large ones one by one.
+    pub(super) fn copy(&mut self, mut keys: Words, turn: Turn) -> Result<(), Error> {
+        let due = (turn != Turn::Data).then_some(State::Waiting(turn));
+        keys.retain(|key| self.state(key) == due && self.advance(key, State::Visited));
         let mut commands = Vec::new();
         let mut small = Vec::new();
         for pair in self.pairs(keys)? {
+            let own_turn = Turn::of(pair.source.kind.into(), &pair.key);
+            if own_turn > turn {
+                self.advance(&pair.key, State::Waiting(own_turn));
+                self.turns.insert(own_turn);
+                continue;
+            }
             match self.plan(&pair) {
                 Ok(own) if own.is_empty() => {}
                 Ok(own) => {
@@ -205,7 +218,7 @@ impl Passes {
 
     /// Compares a page of the keys of the source.
     pub(super) fn compare(&mut self, mut keys: Words) -> Result<(), Error> {
-        keys.retain(|key| matches!(self.state(key), None | Some(State::Visited)));
+        keys.retain(|key| matches!(self.state(key), None | Some(State::Visited | State::Waiting(_))));
         for pair in self.pairs(keys)? {
             if !self.advance(&pair.key, State::Compared) {
                 continue;
@@ -231,7 +244,10 @@ impl Passes {
         while let Some(mut keys) = self.target.scan(&mut cursor, self.pattern.as_deref().unwrap_or("*"))? {
             keys.retain(|key| !is_internal(key));
             self.report.only_in_target += keys.iter().filter(|key| self.state(key).is_none()).count() as u64;
-            keys.retain(|key| self.state(key).map_or(is_replica, |state| state == State::Visited));
+            keys.retain(|key| {
+                self.state(key)
+                    .map_or(is_replica, |state| matches!(state, State::Visited | State::Waiting(_)))
+            });
             for (key, found) in keys.iter().zip(self.target.look(&keys)?) {
                 if found.is_ok_and(|entry| entry.is_some_and(|entry| !expires_now(&entry))) {
                     self.list(key, if is_replica { SURPLUS } else { DELETED });

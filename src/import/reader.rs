@@ -7,9 +7,12 @@ use super::aof::{self, Replay};
 use super::error::Error;
 use super::input::{Opened, damaged, failed, open, wrong};
 use super::options::{Meter, Progress, Unit};
-use crate::disk::Real;
+use super::server::order::{Turn, in_turns};
+use crate::disk::Disk;
+use crate::model::Key;
 use crate::raft::snapshot::{self, Content};
 use crate::rdb::{self, Head, Item, Visit};
+use crate::store::Entry;
 
 /// The start of snapshots and of archives.
 const BACKUP_MAGIC: &[u8] = b"\x89KV";
@@ -22,9 +25,12 @@ const PIPED_COMMANDS: &str = "commands follow the snapshot, so this is an append
 const UNKNOWN: &str = "it is no RDB file, append-only file or backup";
 
 pub(crate) struct Reader<'a> {
+    disk: &'a dyn Disk,
     path: &'a Path,
     progress: Progress,
     files: Files,
+    /// Whether queues follow their jobs.
+    is_ordered: bool,
 }
 
 enum Files {
@@ -34,50 +40,63 @@ enum Files {
 
 impl<'a> Reader<'a> {
     /// The path `-` is standard input.
-    pub(crate) fn open(path: &'a Path, progress: Progress) -> Result<Reader<'a>, Error> {
+    pub(crate) fn open(disk: &'a dyn Disk, path: &'a Path, progress: Progress) -> Result<Reader<'a>, Error> {
         let files = if path != "-"
-            && let Some(paths) = aof::manifest(path)?
+            && let Some(paths) = aof::manifest(disk, path)?
         {
             Files::Manifest(paths)
         } else {
-            Files::One(open(path, progress, "check")?)
+            Files::One(open(disk, path, progress, "check")?)
         };
-        Ok(Reader { path, progress, files })
+        Ok(Reader { disk, path, progress, files, is_ordered: false })
     }
 
-    /// Yields all keys and libraries, also keys that have expired.
+    /// Yields all keys and libraries, also keys that have expired. Queues follow their jobs, unless an RDB file is piped.
     pub(crate) fn read(self, warnings: &mut Vec<String>, visit: &mut Visit<'_>) -> Result<(), Error> {
-        for (key, entry) in self.read_or_replay(warnings, visit)?.into_iter().flat_map(Replay::into_entries) {
+        let replay = Reader { is_ordered: true, ..self }.read_or_replay(warnings, visit)?;
+        let turn = |(key, entry): &(Key, Entry)| Turn::of(entry.kind(), key.as_bytes());
+        let mut pass = |(key, entry): (Key, Entry)| {
             let head = Head {
                 database: key.database().number().into(),
                 key: key.as_bytes().to_vec(),
                 deadline: entry.deadline,
             };
-            rdb::visit_entry(&head, &entry, visit).map_err(|error| Error::Corrupt(error.to_string()))?;
+            rdb::visit_entry(&head, &entry, visit).map_err(|error| Error::Corrupt(error.to_string()))
+        };
+        let mut queues = Vec::new();
+        for pair in replay.into_iter().flat_map(Replay::into_entries) {
+            if turn(&pair) == Turn::Data { pass(pair)? } else { queues.push(pair) }
         }
-        Ok(())
+        queues.sort_by_key(turn);
+        queues.into_iter().try_for_each(pass)
     }
 
-    /// As [`Reader::read`], but the keys of append-only files stay in the store that has replayed them.
+    /// As [`Reader::read`], in any order. The keys of append-only files stay in the store that has replayed them.
     pub(super) fn read_or_replay(
         self,
         warnings: &mut Vec<String>,
         visit: &mut Visit<'_>,
     ) -> Result<Option<Replay>, Error> {
-        let Reader { path, progress, files } = self;
+        let Reader { disk, path, progress, files, is_ordered } = self;
+        let load = |read: &dyn Fn(&mut Visit<'_>) -> Result<(), Error>, visit: &mut Visit<'_>| {
+            if is_ordered { in_turns(read, visit) } else { read(visit) }.map(|()| None)
+        };
         let (start, mut input) = match files {
-            Files::Manifest(paths) => return aof::read(&paths, None, progress, warnings, visit).map(Some),
+            Files::Manifest(paths) => {
+                return aof::read(disk, &paths, None, progress, warnings, visit).map(Some);
+            }
             Files::One(opened) => opened,
         };
         let is_piped = path == "-";
         if start.starts_with(BACKUP_MAGIC) {
             return match is_piped {
                 true => Err(wrong(path, Error::Invalid, PIPED_BACKUP)),
-                false => read_backup(path, progress("load", Unit::Bytes), visit).map(|()| None),
+                false => load(&|visit| read_backup(disk, path, progress("load", Unit::Bytes), visit), visit),
             };
         }
         if is_command(&start) {
-            return aof::read(&[path.to_owned()], Some((start, input)), progress, warnings, visit).map(Some);
+            return aof::read(disk, &[path.to_owned()], Some((start, input)), progress, warnings, visit)
+                .map(Some);
         }
         if !rdb::is_rdb(&start) {
             return Err(wrong(path, Error::Corrupt, UNKNOWN));
@@ -89,10 +108,8 @@ impl<'a> Reader<'a> {
         match (is_piped, has_commands(path, input, length)?) {
             (true, true) => Err(wrong(path, Error::Invalid, PIPED_COMMANDS)),
             (true, false) => Ok(None),
-            (false, true) => aof::read(&[path.to_owned()], None, progress, warnings, visit).map(Some),
-            (false, false) => rdb::read(&mut open(path, progress, "load")?.1, visit)
-                .map(|_| None)
-                .map_err(|error| damaged(path, &error)),
+            (false, true) => aof::read(disk, &[path.to_owned()], None, progress, warnings, visit).map(Some),
+            (false, false) => load(&|visit| read_rdb(disk, path, progress, visit), visit),
         }
     }
 }
@@ -127,8 +144,14 @@ fn has_commands(path: &Path, mut input: Box<dyn BufRead>, offset: u64) -> Result
     Ok(false)
 }
 
-fn read_backup(path: &Path, mut meter: Meter, visit: &mut Visit<'_>) -> Result<(), Error> {
-    let read = snapshot::read_contents(&Real, path, &mut meter, &mut |content| {
+fn read_rdb(disk: &dyn Disk, path: &Path, progress: Progress, visit: &mut Visit<'_>) -> Result<(), Error> {
+    rdb::read(&mut open(disk, path, progress, "load")?.1, visit)
+        .map(drop)
+        .map_err(|error| damaged(path, &error))
+}
+
+fn read_backup(disk: &dyn Disk, path: &Path, mut meter: Meter, visit: &mut Visit<'_>) -> Result<(), Error> {
+    let read = snapshot::read_contents(disk, path, &mut meter, &mut |content| {
         let visited = match content {
             Content::AnnounceCluster(is_on) => {
                 visit(Item::Aux(rdb::ANNOUNCE_FIELD, rdb::announcement(is_on)))

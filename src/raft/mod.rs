@@ -55,7 +55,7 @@ pub use config::{Config, PeerConfig, SnapshotConfig, TlsFiles};
 pub use datadir::{ADMIN_SOCKET, Restored, check_files, recover, restore};
 pub(crate) use datadir::{
     Created, Moment, Past, PastError, Rebuilt, Seed, StoppedNode, check_identity, find_backup,
-    original_cluster, recover_shard, restore_shard,
+    is_first_start, original_cluster, recover_shard, restore_shard,
 };
 pub use error::{AdminError, ClusterError, Failure, OpenError, ReadError, Retired, WriteError};
 pub use member::check_address;

@@ -14,6 +14,8 @@ pub(crate) struct Origin {
     /// Kvorum names no version in its own files.
     names_server: bool,
     has_slots: bool,
+    /// The Unix time at which Redis began the file.
+    pub(crate) created_s: Option<u64>,
     /// The value of `announce-cluster`, if Kvorum has recorded it.
     pub(crate) announces_cluster: Option<bool>,
 }
@@ -33,6 +35,7 @@ impl Origin {
     pub(crate) fn note(&mut self, item: &Item<'_>) {
         match *item {
             Item::Aux(b"redis-ver" | b"valkey-ver", _) => self.names_server = true,
+            Item::Aux(b"ctime", value) => self.created_s = String::from_utf8_lossy(value).parse().ok(),
             Item::Aux(SLOT_INFO_FIELD, _) => self.has_slots = true,
             Item::Aux(ANNOUNCE_FIELD, value) => self.announces_cluster = Some(value == b"yes"),
             _ => {}

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use super::folder::Folder;
 use super::record::{Fingerprint, file_name};
-use crate::disk::{Disk, File, Real, create_shared, parent};
+use crate::disk::{File, SharedDisk, parent};
 use crate::raft::snapshot::{Content, LiveContents};
 use crate::rdb::{Dialect, Writer};
 
@@ -15,6 +15,7 @@ const SYNC_BYTES: u64 = 8 << 20;
 
 /// Dropping this removes the file, unless it has got its name.
 pub(super) struct Draft {
+    disk: Arc<dyn SharedDisk>,
     path: PathBuf,
     target: PathBuf,
     file: Arc<dyn File>,
@@ -23,7 +24,12 @@ pub(super) struct Draft {
 impl Draft {
     pub(super) fn create(folder: &Folder, target: &Path) -> io::Result<Draft> {
         let path = target.with_file_name(format!("{}{}.tmp", folder.temporary_prefix(), file_name(target)));
-        Ok(Draft { file: create_shared(&path)?, path, target: target.to_owned() })
+        Ok(Draft {
+            disk: Arc::clone(&folder.disk),
+            file: folder.disk.create_shared(&path)?,
+            path,
+            target: target.to_owned(),
+        })
     }
 
     pub(super) fn with_text(folder: &Folder, target: &Path, text: &str) -> io::Result<Draft> {
@@ -79,18 +85,18 @@ impl Draft {
 
     /// The fingerprint that the file will have under its name.
     pub(super) fn fingerprint(&self) -> io::Result<Fingerprint> {
-        Ok(Fingerprint::of(&self.path)?.ok_or(ErrorKind::NotFound)?.renamed(&self.target))
+        Ok(Fingerprint::of(&*self.disk, &self.path)?.ok_or(ErrorKind::NotFound)?.renamed(&self.target))
     }
 
     /// Gives the file its name, durably.
     pub(super) fn publish(&self) -> io::Result<()> {
-        Real.rename(&self.path, &self.target)?;
-        Real.sync_dir(parent(&self.target))
+        self.disk.rename(&self.path, &self.target)?;
+        self.disk.sync_dir(parent(&self.target))
     }
 }
 
 impl Drop for Draft {
     fn drop(&mut self) {
-        _ = Real.remove(&self.path);
+        _ = self.disk.remove(&self.path);
     }
 }

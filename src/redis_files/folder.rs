@@ -2,13 +2,15 @@
 
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::record::{Fingerprint, Record, file_name};
+use super::record::{Fingerprint, Flags, Record, file_name};
 use crate::config::{RedisPaths, RedisServer};
-use crate::disk::{Disk, Real, is_same_device, parent};
+use crate::disk::{SharedDisk, parent};
 use crate::import::{self, Unsupported};
+use crate::model::Timestamp;
 use crate::rdb::{Dialect, Origin};
 use crate::service::RedisFile;
 
@@ -18,10 +20,11 @@ const START_BYTES: usize = 1_024;
 /// The directory of Redis, as the directives of this start describe it.
 #[derive(Clone)]
 pub(crate) struct Folder {
+    pub(super) disk: Arc<dyn SharedDisk>,
     pub(super) paths: RedisPaths,
     pub(super) data_dir: PathBuf,
     pub(super) is_append_only: bool,
-    pub(crate) unsupported: Unsupported,
+    pub(super) unsupported: Unsupported,
     /// For a volume on which no file names a server.
     pub(super) default_dialect: Dialect,
     /// The address of this server for `kvorum import`.
@@ -29,8 +32,9 @@ pub(crate) struct Folder {
 }
 
 impl Folder {
-    pub(crate) fn new(server: &RedisServer, data_dir: &Path) -> Folder {
+    pub(crate) fn new(disk: Arc<dyn SharedDisk>, server: &RedisServer, data_dir: &Path) -> Folder {
         Folder {
+            disk,
             paths: server.paths.clone(),
             data_dir: data_dir.to_owned(),
             is_append_only: server.values.is_append_only(),
@@ -50,15 +54,15 @@ impl Folder {
     }
 
     /// The first file of each kind that exists, in the order of their priority.
-    pub(crate) fn existing(&self) -> Vec<&Path> {
+    pub(super) fn existing(&self) -> Vec<&Path> {
         // Redis 6 leaves an empty append-only file until the first write.
         let is_blank = |path: &Path| {
-            path == self.paths.single_aof && read_start(path).is_ok_and(|start| start.is_empty())
+            path == self.paths.single_aof && self.read_start(path).is_ok_and(|start| start.is_empty())
         };
         self.kinds()
             .map(|kind| self.head(kind))
             .into_iter()
-            .filter(|path| exists(path) && !is_blank(path))
+            .filter(|path| self.exists(path) && !is_blank(path))
             .collect()
     }
 
@@ -67,7 +71,7 @@ impl Folder {
         let RedisPaths { dump, manifest, single_aof } = &self.paths;
         match kind {
             RedisFile::Dump => dump,
-            RedisFile::AppendOnly if !exists(manifest) && exists(single_aof) => single_aof,
+            RedisFile::AppendOnly if !self.exists(manifest) && self.exists(single_aof) => single_aof,
             RedisFile::AppendOnly => manifest,
         }
     }
@@ -75,7 +79,7 @@ impl Folder {
     /// The file to replace. Redis before 7.0 reads no manifest.
     pub(super) fn target(&self, kind: RedisFile, dialect: Dialect) -> &Path {
         match self.head(kind) {
-            head if kind == RedisFile::AppendOnly && dialect == Dialect::Redis5 && !exists(head) => {
+            head if kind == RedisFile::AppendOnly && dialect == Dialect::Redis5 && !self.exists(head) => {
                 &self.paths.single_aof
             }
             head => head,
@@ -84,22 +88,34 @@ impl Folder {
 
     /// Names a kind of files in the record. It changes with their directives, but not with the mount point of the volume.
     pub(super) fn place(&self, kind: RedisFile) -> String {
-        let path = if kind == RedisFile::Dump { &self.paths.dump } else { &self.paths.manifest };
+        self.relative(if kind == RedisFile::Dump { &self.paths.dump } else { &self.paths.manifest })
+    }
+
+    pub(super) fn flags(&self) -> Flags {
+        let RedisPaths { dump, manifest, single_aof } = &self.paths;
+        Flags {
+            names: [dump, manifest, single_aof].map(|path| self.relative(path)).into(),
+            is_append_only: self.is_append_only,
+        }
+    }
+
+    fn relative(&self, path: &Path) -> String {
         path.strip_prefix(parent(&self.data_dir)).unwrap_or(path).to_string_lossy().into_owned()
     }
 
     /// The existing files of a set, with its head first.
     pub(super) fn fingerprints(&self, head: &Path) -> io::Result<Vec<Fingerprint>> {
-        let mut files = Vec::from_iter(Fingerprint::of(head)?);
+        let mut files = Vec::from_iter(Fingerprint::of(&*self.disk, head)?);
         for path in self.listed(head) {
-            files.extend(Fingerprint::of(&path)?);
+            files.extend(Fingerprint::of(&*self.disk, &path)?);
         }
         Ok(files)
     }
 
     /// The files beside a manifest that it lists. A damaged one lists none.
     fn listed(&self, head: &Path) -> Vec<PathBuf> {
-        let listed = (head == self.paths.manifest).then(|| import::manifest(head).ok().flatten());
+        let listed =
+            (head == self.paths.manifest).then(|| import::manifest(&*self.disk, head).ok().flatten());
         listed
             .flatten()
             .into_iter()
@@ -110,7 +126,7 @@ impl Folder {
 
     /// The first bytes of the data of a set.
     pub(super) fn start(&self, head: &Path) -> Vec<u8> {
-        read_start(self.listed(head).first().map_or(head, PathBuf::as_path)).unwrap_or_default()
+        self.read_start(self.listed(head).first().map_or(head, PathBuf::as_path)).unwrap_or_default()
     }
 
     /// The dialect of the server that has written a set.
@@ -120,15 +136,27 @@ impl Folder {
         Dialect::of_writer(&start).or(is_before_7.then_some(Dialect::Redis5))
     }
 
+    /// The latest time at which a set may have been written or put here. An archive may have set the times of its files back.
+    pub(super) fn changed_at(&self, head: &Path) -> Option<Timestamp> {
+        let listed = self.listed(head).into_iter().filter_map(|path| self.disk.modified_ms(&path));
+        let created =
+            Origin::of_start(&self.start(head)).created_s.map(|seconds| seconds.saturating_mul(1_000));
+        listed.chain(created).chain([self.disk.modified_ms(head)?]).max().map(Timestamp)
+    }
+
+    pub(super) fn write_record(&self, record: &Record) -> io::Result<()> {
+        record.write(&*self.disk, &self.data_dir)
+    }
+
     /// Whether a server that rejects CLUSTER has written a set.
-    pub(crate) fn is_of_standalone(&self, head: &Path) -> bool {
+    pub(super) fn is_of_standalone(&self, head: &Path) -> bool {
         Origin::of_start(&self.start(head)).is_standalone()
-            && !exists(&self.paths.dump.with_file_name("nodes.conf"))
+            && !self.exists(&self.paths.dump.with_file_name("nodes.conf"))
     }
 
     /// The record. If it names no server yet, the files may.
     pub(super) fn record(&self) -> Record {
-        let mut record = Record::read(&self.data_dir);
+        let mut record = Record::read(&*self.disk, &self.data_dir);
         record.dialect =
             record.dialect.or_else(|| self.existing().into_iter().find_map(|head| self.writer(head)));
         record
@@ -138,9 +166,9 @@ impl Folder {
     pub(super) fn aside(&self, head: &Path) -> PathBuf {
         let directory = parent(head);
         // No file can be moved out of a directory that is a volume of its own.
-        let is_movable =
-            head == self.paths.manifest && is_same_device(directory, parent(directory)).unwrap_or(false);
-        unused(if is_movable { directory } else { head }, "kept")
+        let is_movable = head == self.paths.manifest
+            && self.disk.is_same_device(directory, parent(directory)).unwrap_or(false);
+        self.unused(if is_movable { directory } else { head }, "kept")
     }
 
     /// The start of the names of temporary files. Servers that share `dir` have different ones.
@@ -152,9 +180,9 @@ impl Folder {
     pub(super) fn remove_leftovers(&self) {
         let RedisPaths { dump, manifest, single_aof } = &self.paths;
         for directory in [dump, manifest, single_aof].map(|path| parent(path)) {
-            let names = Real.read_dir(directory).unwrap_or_default();
+            let names = self.disk.read_dir(directory).unwrap_or_default();
             for name in names.iter().filter(|name| name.starts_with(&self.temporary_prefix())) {
-                _ = Real.remove(&directory.join(name));
+                _ = self.disk.remove(&directory.join(name));
             }
         }
     }
@@ -167,23 +195,25 @@ impl Folder {
             self.url
         )
     }
-}
 
-/// `PATH.LABEL-N`, with the lowest number that is free.
-pub(super) fn unused(path: &Path, label: &str) -> PathBuf {
-    let mut candidates =
-        (1_u64..).map(|number| path.with_file_name(format!("{}.{label}-{number}", file_name(path))));
-    candidates.find(|candidate| !Real.exists(candidate).unwrap_or(false)).expect("a directory has an end")
-}
+    /// `PATH.LABEL-N`, with the lowest number that is free.
+    pub(super) fn unused(&self, path: &Path, label: &str) -> PathBuf {
+        let mut candidates =
+            (1_u64..).map(|number| path.with_file_name(format!("{}.{label}-{number}", file_name(path))));
+        candidates
+            .find(|candidate| !self.disk.exists(candidate).unwrap_or(false))
+            .expect("a directory has an end")
+    }
 
-/// A file that cannot be checked counts, so that its use reports the error.
-pub(super) fn exists(path: &Path) -> bool {
-    Real.exists(path).unwrap_or(true)
-}
+    /// A file that cannot be checked counts, so that its use reports the error.
+    pub(super) fn exists(&self, path: &Path) -> bool {
+        self.disk.exists(path).unwrap_or(true)
+    }
 
-fn read_start(path: &Path) -> io::Result<Vec<u8>> {
-    let mut start = vec![0; START_BYTES];
-    let length = Real.open_read(path)?.read_at(0, &mut start)?;
-    start.truncate(length);
-    Ok(start)
+    fn read_start(&self, path: &Path) -> io::Result<Vec<u8>> {
+        let mut start = vec![0; START_BYTES];
+        let length = self.disk.open_read(path)?.read_at(0, &mut start)?;
+        start.truncate(length);
+        Ok(start)
+    }
 }

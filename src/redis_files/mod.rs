@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! store --draft--> temporary file --publish--> dump.rdb, or base and manifest     `saver` decides when
-//! store <--------------- reload -------------- files that differ from the `record`
+//! store <--------------- start --------------- files that differ from the `record`  `decision` decides whether
 //! ```
 //!
 //! The log is the truth. These files are copies, for backups and for the way back to Redis.
@@ -11,15 +11,21 @@
 //!
 //! * One rename replaces what Redis would load, so a kill leaves the earlier files or the new ones.
 //! * The record has a file before that file gets its name. Any other file is moved aside, and never overwritten.
-//! * Files replace the keys only if the store has not changed since Kvorum last wrote or loaded them.
+//! * The log has every write of a file before that file gets its name.
+//! * A start that cannot tell which side is newer exits, and changes neither.
 
+mod decision;
 mod draft;
 mod folder;
 mod publish;
 mod record;
-mod reload;
 mod saver;
+mod start;
+mod survey;
+#[cfg(test)]
+mod tests;
 
+pub(crate) use decision::Role;
 pub(crate) use folder::Folder;
-pub(crate) use reload::{note_first_load, reload, report_older_files, report_unknown_files};
 pub(crate) use saver::Saver;
+pub(crate) use start::Start;

@@ -9,9 +9,9 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use super::draft::Draft;
-use super::folder::{Folder, exists};
+use super::folder::Folder;
 use super::record::{FileSet, Fingerprint, Record, State, file_name};
-use crate::disk::{Disk, Real, create_shared_dir, hard_link, parent};
+use crate::disk::parent;
 use crate::service::RedisFile;
 
 /// The new files of a set.
@@ -28,10 +28,11 @@ impl<'a> Drafts<'a> {
         if head != folder.paths.manifest {
             return Ok(Drafts { folder, kind, head: Draft::create(folder, head)?, listed: Vec::new() });
         }
-        create_shared_dir(parent(head))?;
+        folder.disk.create_shared_dir(parent(head))?;
         let stem = file_name(&folder.paths.single_aof);
         let number = |name: &String| name.strip_prefix(&stem)?.split('.').nth(1)?.parse::<u32>().ok();
-        let sequence = Real
+        let sequence = folder
+            .disk
             .read_dir(parent(head))?
             .iter()
             .filter_map(number)
@@ -70,10 +71,10 @@ impl<'a> Drafts<'a> {
         let is_foreign = !old.is_empty() && !record.find(&new.place, &old).is_some_and(|set| set.is_own);
         let aside = is_foreign.then(|| Aside::new(folder, head, &old));
         record.sets.push(new.clone());
-        if let Err(error) = record.write(&folder.data_dir).and_then(|()| self.rename(aside.as_ref())) {
+        if let Err(error) = folder.write_record(record).and_then(|()| self.rename(aside.as_ref())) {
             // A failure that lasts must not fill the disk. But the rename may have succeeded before its sync failed.
             if folder.fingerprints(head).is_ok_and(|present| present != new.files) {
-                remove_listed(head, &new);
+                remove_listed(folder, head, &new);
                 record.sets.pop();
             }
             return Err(error);
@@ -86,9 +87,9 @@ impl<'a> Drafts<'a> {
             .iter()
             .filter(|set| set.is_own && set.files.first() != new.files.first())
         {
-            remove_listed(head, set);
+            remove_listed(folder, head, set);
         }
-        record.write(&folder.data_dir).map(|()| new)
+        folder.write_record(record).map(|()| new)
     }
 
     fn rename(&self, aside: Option<&Aside<'_>>) -> io::Result<()> {
@@ -115,41 +116,43 @@ impl<'a> Aside<'a> {
     }
 
     fn begin(&self) -> io::Result<()> {
-        create_shared_dir(parent(&self.kept))?;
+        let disk = &self.folder.disk;
+        disk.create_shared_dir(parent(&self.kept))?;
         for file in self.listed {
             // `finish` moves a file that cannot be linked.
-            _ = hard_link(&self.head.with_file_name(&file.name), &self.kept.with_file_name(&file.name));
+            _ = disk.hard_link(&self.head.with_file_name(&file.name), &self.kept.with_file_name(&file.name));
         }
-        hard_link(self.head, &self.kept).or_else(|_| Real.rename(self.head, &self.kept))?;
+        disk.hard_link(self.head, &self.kept).or_else(|_| disk.rename(self.head, &self.kept))?;
         tracing::warn!(
             file = %self.head.display(),
             to = %self.kept.display(),
             "moved aside a file that Kvorum has not written. Delete it when you no longer need it, or load it with `{}`",
             self.folder.import_command(&self.kept)
         );
-        Real.sync_dir(parent(&self.kept))
+        disk.sync_dir(parent(&self.kept))
     }
 
     fn finish(self) -> io::Result<()> {
+        let disk = &self.folder.disk;
         for file in self.listed {
             let from = self.head.with_file_name(&file.name);
             let to = self.kept.with_file_name(&file.name);
-            if !Real.exists(&to)? {
-                Real.rename(&from, &to)?;
-            } else if exists(&from) {
-                Real.remove(&from)?;
+            if !disk.exists(&to)? {
+                disk.rename(&from, &to)?;
+            } else if self.folder.exists(&from) {
+                disk.remove(&from)?;
             }
         }
-        Real.sync_dir(parent(&self.kept))
+        disk.sync_dir(parent(&self.kept))
     }
 }
 
 /// Removes the base and the increment of an own set, as far as they are unchanged.
-fn remove_listed(head: &Path, set: &FileSet) {
+fn remove_listed(folder: &Folder, head: &Path, set: &FileSet) {
     for file in set.files.iter().skip(1) {
         let path = head.with_file_name(&file.name);
-        if Fingerprint::of(&path).is_ok_and(|present| present.as_ref() == Some(file)) {
-            _ = Real.remove(&path);
+        if Fingerprint::of(&*folder.disk, &path).is_ok_and(|present| present.as_ref() == Some(file)) {
+            _ = folder.disk.remove(&path);
         }
     }
 }

@@ -1,6 +1,7 @@
 //! [`Record`]: the files of Redis that this node has written or loaded, each with the version of the store.
 //!
-//! It is `redis.json` in the data directory. Without it, all files count as somebody else's.
+//! It is `redis.json` in the data directory. Without it, all files count as somebody else's. Version 0.4 ignores the
+//! fields that it does not know, and drops them when it saves.
 
 use std::io::{self, ErrorKind};
 use std::path::Path;
@@ -8,11 +9,11 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::Xxh3;
 
-use crate::disk::{self, Disk, Real};
+use crate::disk::{self, Disk};
 use crate::raft::snapshot::DataVersion;
 use crate::rdb::Dialect;
 
-const NAME: &str = "redis.json";
+pub(super) const NAME: &str = "redis.json";
 const FORMAT: u32 = 1;
 const MAX_BYTES: u64 = 16 << 20;
 
@@ -20,13 +21,32 @@ const MAX_BYTES: u64 = 16 << 20;
 /// file changes only at its end. So a stop need not read the old file.
 const HASHED_BYTES: u64 = 1 << 20;
 
-#[derive(Default, Serialize, Deserialize)]
+/// The length of a file that this user may not read.
+const UNREADABLE: u64 = u64::MAX;
+
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Record {
     format: u32,
     /// The dialect of the server that Kvorum has replaced, if one of its files has named it.
     pub(super) dialect: Option<Dialect>,
     /// A place has several sets while its files are being replaced, and after a kill at that time.
     pub(super) sets: Vec<FileSet>,
+    /// The directives of the last start.
+    pub(super) flags: Option<Flags>,
+    /// The state that an unfinished load may have given the store.
+    pub(super) loading: Option<State>,
+    /// Whether every start since the one that served with `KVORUM_START_FROM=files` has had that variable too.
+    #[serde(default)]
+    pub(super) has_forced_files: bool,
+    /// A damaged store cannot tell this.
+    pub(super) has_stored_users: Option<bool>,
+}
+
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Flags {
+    /// The paths of the files, from the parent of the data directory.
+    pub(super) names: Vec<String>,
+    pub(super) is_append_only: bool,
 }
 
 /// The files that hold one state: a dump, or a manifest and the files that it lists.
@@ -37,7 +57,7 @@ pub(super) struct FileSet {
     pub(super) files: Vec<Fingerprint>,
     /// Whether Kvorum has written them.
     pub(super) is_own: bool,
-    /// `None` for files that were passed over in favour of the other kind.
+    /// `None` for files that were passed over in favour of the other kind, or of the store.
     pub(super) state: Option<State>,
 }
 
@@ -57,14 +77,21 @@ pub(super) struct Fingerprint {
 }
 
 impl Record {
-    pub(super) fn read(data_dir: &Path) -> Record {
-        let bytes = Real.read_to_end(&data_dir.join(NAME), MAX_BYTES).unwrap_or_default();
+    pub(super) fn read(disk: &dyn Disk, data_dir: &Path) -> Record {
+        let bytes = disk.read_to_end(&data_dir.join(NAME), MAX_BYTES).unwrap_or_default();
         let record = serde_json::from_slice(&bytes).ok().filter(|record: &Record| record.format == FORMAT);
         record.unwrap_or(Record { format: FORMAT, ..Record::default() })
     }
 
-    pub(super) fn write(&self, data_dir: &Path) -> io::Result<()> {
-        disk::replace(&Real, data_dir, NAME, &serde_json::to_vec_pretty(self)?)
+    pub(super) fn write(&self, disk: &dyn Disk, data_dir: &Path) -> io::Result<()> {
+        disk::replace(disk, data_dir, NAME, &serde_json::to_vec_pretty(self)?)
+    }
+
+    /// Drops all that concerns an earlier store. Its files become foreign.
+    pub(super) fn forget_store(&mut self) {
+        self.sets.clear();
+        self.flags = None;
+        self.loading = None;
     }
 
     /// The newest set with exactly these files.
@@ -84,17 +111,21 @@ impl State {
     pub(super) fn new(cluster: u128, version: DataVersion, is_append_only: bool) -> State {
         State { cluster: format!("{cluster:032x}"), version, is_append_only }
     }
+
+    pub(super) fn is_of(&self, cluster: u128) -> bool {
+        self.cluster == format!("{cluster:032x}")
+    }
 }
 
 impl Fingerprint {
     /// `None` if there is no such file.
-    pub(super) fn of(path: &Path) -> io::Result<Option<Fingerprint>> {
+    pub(super) fn of(disk: &dyn Disk, path: &Path) -> io::Result<Option<Fingerprint>> {
         let name = file_name(path);
-        let file = match Real.open_read(path) {
+        let file = match disk.open_read(path) {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
             // This equals no file of the record, so it is moved aside.
             Err(error) if error.kind() == ErrorKind::PermissionDenied => {
-                return Ok(Some(Fingerprint { name, bytes: u64::MAX, hash: 0 }));
+                return Ok(Some(Fingerprint { name, bytes: UNREADABLE, hash: 0 }));
             }
             file => file?,
         };
@@ -106,6 +137,14 @@ impl Fingerprint {
             hash.update(&end);
         }
         Ok(Some(Fingerprint { name, bytes, hash: hash.digest() }))
+    }
+
+    pub(super) fn has_content(&self) -> bool {
+        !matches!(self.bytes, 0 | UNREADABLE)
+    }
+
+    pub(super) fn content(&self) -> [u64; 2] {
+        [self.bytes, self.hash]
     }
 
     pub(super) fn renamed(self, to: &Path) -> Fingerprint {

@@ -6,16 +6,18 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use tokio::runtime::Handle;
+use tokio::sync::oneshot;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::folder::Folder;
 use super::publish::Drafts;
 use super::record::{FileSet, Record, State};
-use crate::boxed::boxed;
+use crate::boxed::{boxed, spawn_blocking};
 use crate::clock::{Clock, Stopwatch, SystemClock};
 use crate::config::SavePoint;
-use crate::disk::{Disk, Real, is_same_device, modified_s, parent};
+use crate::disk::parent;
 use crate::model::Timestamp;
 use crate::raft::snapshot::{DataVersion, LiveContents};
 use crate::raft::{Consistency, Node, Saves};
@@ -66,7 +68,7 @@ struct Job {
 
 impl Saver {
     /// Blocks.
-    pub(crate) fn new(node: Node, folder: Folder) -> Arc<Saver> {
+    pub(super) fn new(node: Node, folder: Folder) -> Arc<Saver> {
         folder.remove_leftovers();
         let record = folder.record();
         Arc::new(Saver {
@@ -79,16 +81,18 @@ impl Saver {
         })
     }
 
-    /// Starts a save. It counts as running when this returns, and goes on without the future.
+    /// Starts a save. It counts as running when this returns, and goes on without the future. `cut` is dropped once
+    /// the contents are fixed.
     pub(crate) fn save(
         self: &Arc<Saver>,
         kind: RedisFile,
         is_append_only: bool,
+        cut: Option<oneshot::Sender<()>>,
     ) -> impl Future<Output = Result<(), String>> + use<> {
         self.status(kind).lock().running += 1;
         let saver = Arc::clone(self);
         let task = tokio::spawn(boxed(async move {
-            let result = saver.run(Job { kind, is_append_only, is_last: false }).await;
+            let result = saver.run(Job { kind, is_append_only, is_last: false }, cut).await;
             saver.status(kind).lock().running -= 1;
             result
         }));
@@ -109,7 +113,7 @@ impl Saver {
         self.node.prepare_last_dump().await;
         let mut result = Ok(());
         for &kind in kinds {
-            result = result.and(self.run(Job { kind, is_append_only, is_last: true }).await);
+            result = result.and(self.run(Job { kind, is_append_only, is_last: true }, None).await);
         }
         result
     }
@@ -118,6 +122,26 @@ impl Saver {
     pub(crate) async fn catch_up(&self) -> io::Result<()> {
         let barrier = self.node.barrier(Consistency::Linearizable, Instant::now() + CATCH_UP_TIMEOUT);
         barrier.await.map(drop).map_err(|_| io::Error::other(NOT_CURRENT))
+    }
+
+    pub(crate) fn has_peers(&self) -> bool {
+        self.node.peer_addresses().len() > 1
+    }
+
+    /// Records whether the store has users of its own, if that has changed. A failure is repeated by the next call.
+    pub(crate) async fn record_users(self: &Arc<Saver>) {
+        let has_stored_users = Some(has_stored_users(&self.node));
+        if self.record.try_lock().is_none_or(|record| record.has_stored_users == has_stored_users) {
+            return;
+        }
+        let saver = Arc::clone(self);
+        _ = spawn_blocking(move || {
+            let mut record = saver.record.lock();
+            let mut changed = record.clone();
+            changed.has_stored_users = has_stored_users;
+            saver.folder.write_record(&changed).map(|()| *record = changed)
+        })
+        .await;
     }
 
     pub(crate) fn is_due(&self, kind: RedisFile, points: &[SavePoint]) -> bool {
@@ -151,12 +175,16 @@ impl Saver {
         if kind == RedisFile::Dump { &self.dump } else { &self.append_only }
     }
 
-    async fn run(self: &Arc<Saver>, job: Job) -> Result<(), String> {
+    async fn run(self: &Arc<Saver>, job: Job, cut: Option<oneshot::Sender<()>>) -> Result<(), String> {
         let caught_up = if job.is_last { Ok(()) } else { self.catch_up().await };
         let stopwatch = Stopwatch::start();
         let saver = Arc::clone(self);
+        let write = move |contents: LiveContents<'_>| {
+            drop(cut);
+            saver.write(job, contents)
+        };
         let result = match caught_up {
-            Ok(()) => self.node.read_live(move |contents| saver.write(job, contents)).await,
+            Ok(()) => self.node.read_live(write).await,
             failed => failed,
         };
         let result =
@@ -189,6 +217,11 @@ impl Saver {
         let drafts = Drafts::create(&self.folder, job.kind, head)?;
         let warning =
             drafts.rdb().write_rdb(contents, dialect, &|bytes| self.admit(job, parent(head), bytes))?;
+        // After a power cut the node starts from its log, so that must have all that the files have.
+        if !Handle::current().block_on(self.node.sync_log(self.node.status().node.0, Instant::now())) {
+            return Err(io::Error::other("the log cannot be synced"));
+        }
+        record.has_stored_users = Some(has_stored_users(&self.node));
         let written = drafts.publish(&mut record, state)?;
         let bytes: u64 = written.files.iter().map(|file| file.bytes).sum();
         tracing::info!(file = %head.display(), bytes, duration_ms = stopwatch.elapsed().as_millis() as u64, "saved");
@@ -210,7 +243,7 @@ impl Saver {
         if self.stopping.is_cancelled() && !job.is_last {
             return Err(io::Error::other("the server is stopping"));
         }
-        if !is_same_device(directory, &self.folder.data_dir)? {
+        if !self.folder.disk.is_same_device(directory, &self.folder.data_dir)? {
             return Ok(());
         }
         if self.node.lacks_memory_for_files() {
@@ -219,7 +252,7 @@ impl Saver {
                 "files on a tmpfs count as memory, and the container has none left",
             ));
         }
-        if Real.space(directory)?.free_bytes < bytes + self.node.needed_disk_bytes() {
+        if self.folder.disk.space(directory)?.free_bytes < bytes + self.node.needed_disk_bytes() {
             return Err(io::Error::new(
                 ErrorKind::StorageFull,
                 "the log needs the rest of the free disk space",
@@ -237,8 +270,7 @@ impl Status {
             running: 0,
             count: 0,
             version: set.and_then(|set| set.state.as_ref()).map(|state| state.version).unwrap_or_default(),
-            saved_at: modified_s(head)
-                .map_or_else(|| SystemClock.wall(), |seconds| Timestamp(seconds * 1_000)),
+            saved_at: folder.disk.modified_ms(head).map_or_else(|| SystemClock.wall(), Timestamp),
             since: Instant::now(),
             retry_at: Instant::now(),
             last_duration: None,
@@ -247,4 +279,8 @@ impl Status {
             written: None,
         }
     }
+}
+
+pub(super) fn has_stored_users(node: &Node) -> bool {
+    node.known_accounts(|accounts, _| accounts.has_stored_users())
 }

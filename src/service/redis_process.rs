@@ -28,6 +28,9 @@ pub(crate) trait RedisProcess: Send + Sync {
     /// Starts to write a file, after any write that is in progress. The work goes on without the returned future.
     fn save(&self, file: RedisFile) -> BoxFuture<'static, Result<(), Error>>;
 
+    /// As [`RedisProcess::save`], but the future ends as soon as later writes can no longer reach the file.
+    fn begin_save(&self, file: RedisFile) -> BoxFuture<'static, ()>;
+
     /// The state of the files. The append-only files take the place of compactions.
     fn saves(&self) -> Saves;
 

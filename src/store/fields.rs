@@ -53,9 +53,16 @@ impl Store {
             let removal = Edit::Remove(budget.take(hash, self.now));
             let key = Key::new(record.key().to_vec()).expect("stored keys were checked");
             let key = key.in_database(place.database);
+            let written = self.written_revision();
             self.edit((&key, Kind::Hash), &[&removal], None, effects);
+            self.field_expiries = written..self.revision;
             effects.notify(self.registry.notifications(), HEXPIRED, (place.database, key.as_bytes()));
         }
+    }
+
+    /// The revision after which only fields have expired. It is at least that of the snapshot from which the store has loaded.
+    pub(crate) fn written_revision(&self) -> u64 {
+        if self.field_expiries.end == self.revision { self.field_expiries.start } else { self.revision }
     }
 
     /// The hash with the earliest deadline of a field, if that is past. Pinned entries do not count.

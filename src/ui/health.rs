@@ -80,7 +80,7 @@ impl Health {
     }
 
     fn with_slow_nodes(self, latencies: &Latencies) -> Health {
-        let slow = latencies.values().filter(|latency| latency.warning.is_some()).count();
+        let slow = latencies.values().filter(|latency| latency.is_slow).count();
         if slow == 0 {
             return self;
         }

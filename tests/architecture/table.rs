@@ -139,7 +139,7 @@ pub(crate) const HOMES: &[Home] = &[
     },
     Home { name: "httparse", places: &["bench/", "cli/"] },
     Home { name: "httpdate", places: &["telemetry/"] },
-    Home { name: "humantime", places: &["bucket/", "cli/"] },
+    Home { name: "humantime", places: &["bucket/", "cli/", "redis_files/"] },
     Home {
         name: "hyper",
         places: &["bucket/", "grpc/", "http/", "http_client.rs", "kubernetes/", "telemetry/"],

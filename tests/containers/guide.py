@@ -16,7 +16,7 @@ import time
 import backups
 from application import KVORUM, REDIS, real_redis
 from project import BUILD, ENVIRONMENT, HTTP_PORT, IMAGE, NAME, REDIS_PORT, ROOT, TIMEOUT_S, shell
-from transcript import GUIDE, steps
+from transcript import GUIDE, Step, steps
 
 IN_CHECKOUT = ["start", "connect", "size", "undo", "queues", "monitor", "backup", "upgrade"]
 IN_OWN_PROJECT = ["replace_redis", "three_nodes"]
@@ -113,8 +113,11 @@ def in_checkout():
 
 def in_own_project():
     with real_redis(), terminal() as user:
-        for page in IN_OWN_PROJECT:
-            user.follow(page)
+        run = "docker compose exec -T -e REDISCLI_AUTH=my-password"
+        user.follow("replace_redis")
+        user.check(Step("sh", "", "OK"), f"{run} redis redis-cli RENAME after moved")
+        user.follow("three_nodes")
+        user.check(Step("sh", "", "written to Kvorum"), f"{run} kvorum-2 redis-cli --raw GET moved")
 
 
 def main():

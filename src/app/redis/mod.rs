@@ -4,6 +4,6 @@ mod process;
 mod ready;
 mod temporary;
 
-pub(super) use process::Process;
+pub(super) use process::{Process, files_of_stop};
 pub(super) use ready::announce_ready;
 pub(super) use temporary::TemporaryDir;

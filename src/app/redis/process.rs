@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
-use tokio::sync::Notify;
+use tokio::sync::{Notify, oneshot};
 
 use super::ready::notify;
 use crate::clock::ticks;
@@ -52,6 +52,7 @@ impl Process {
                 () = &mut stopped => return,
                 _ = ticks.tick() => {}
             }
+            self.saver.record_users().await;
             let points = self.values.lock().save_points();
             if self.saver.is_due(RedisFile::Dump, &points) {
                 drop(self.save(RedisFile::Dump));
@@ -78,7 +79,7 @@ impl Process {
         let requested = *self.shutdown.lock();
         let options = requested
             .unwrap_or_else(|| Shutdown { saves: self.values.lock().saves_on(signal), is_forced: false });
-        let files = self.files_of_stop(options);
+        let files = files_of_stop(&self.values.lock(), options.saves);
         if files.is_empty() {
             drain.await;
             self.saver.cancel();
@@ -89,6 +90,8 @@ impl Process {
         self.saver.cancel();
         match (early, self.saver.catch_up().await) {
             (_, Ok(())) => {}
+            // The only member has applied every write that it has acknowledged.
+            _ if !self.saver.has_peers() => {}
             (Ok(()), Err(_)) => tracing::warn!(
                 "the quorum ended during the stop: the files of Redis may lack writes of that time"
             ),
@@ -103,22 +106,27 @@ impl Process {
         }
         Ok(())
     }
+}
 
-    /// The one that Redis would load comes first.
-    fn files_of_stop(&self, options: Shutdown) -> Vec<RedisFile> {
-        let values = self.values.lock();
-        let saves = options.saves.unwrap_or(!values.save_points().is_empty());
-        [values.is_append_only().then_some(RedisFile::AppendOnly), saves.then_some(RedisFile::Dump)]
-            .into_iter()
-            .flatten()
-            .collect()
-    }
+/// The files that a stop writes. The one that Redis would load comes first. Without `saves`, the save points decide on the dump.
+pub(crate) fn files_of_stop(values: &RedisValues, saves: Option<bool>) -> Vec<RedisFile> {
+    let saves = saves.unwrap_or(!values.save_points().is_empty());
+    [values.is_append_only().then_some(RedisFile::AppendOnly), saves.then_some(RedisFile::Dump)]
+        .into_iter()
+        .flatten()
+        .collect()
 }
 
 impl RedisProcess for Process {
     fn save(&self, file: RedisFile) -> BoxFuture<'static, Result<(), Error>> {
-        let save = self.saver.save(file, self.is_append_only());
+        let save = self.saver.save(file, self.is_append_only(), None);
         async { save.await.map_err(|reason| Error::Conflict(reason.into())) }.boxed()
+    }
+
+    fn begin_save(&self, file: RedisFile) -> BoxFuture<'static, ()> {
+        let (cut, is_cut) = oneshot::channel();
+        drop(self.saver.save(file, self.is_append_only(), Some(cut)));
+        is_cut.map(drop).boxed()
     }
 
     fn saves(&self) -> Saves {
@@ -136,7 +144,8 @@ impl RedisProcess for Process {
     fn shut_down(&self, options: Shutdown) -> BoxFuture<'_, Result<(), Error>> {
         Box::pin(async move {
             // As in Redis, a failure keeps the server running. The stop saves again only after further writes.
-            for file in self.files_of_stop(options) {
+            let files = files_of_stop(&self.values.lock(), options.saves);
+            for file in files {
                 self.save(file).await.or_else(|error| if options.is_forced { Ok(()) } else { Err(error) })?;
             }
             *self.shutdown.lock() = Some(options);

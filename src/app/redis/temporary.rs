@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use crate::config::spare_memory_bytes;
 use crate::disk::{Disk, Real, is_own_dir, is_writable};
-use crate::model::{PasswordHash, Permissions, Timestamp, User};
+use crate::model::Timestamp;
 use crate::raft::{Moment, OpenError, Past};
 
 const PREFIX: &str = "kvorum-redis-server-";
@@ -61,11 +61,7 @@ fn has_stored_users(data_dir: &Path) -> Option<bool> {
     let past = Past::open(Arc::new(Real), data_dir, None).ok()?;
     let present =
         past.rebuild(Moment::At(Timestamp(u64::MAX)), &|| spare_memory_bytes(&Real), &mut |_, _| {}).ok()?;
-    let is_configured = |user: &Arc<User>| {
-        user.password.as_ref().is_some_and(PasswordHash::is_placeholder)
-            && (user.is_declared() || user.permissions == Permissions::ALL)
-    };
-    Some(!present.store().accounts().users_after(None).all(is_configured))
+    Some(present.store().accounts().has_stored_users())
 }
 
 /// Removes the directories of servers that were killed. A server locks its directory before it has a node.

@@ -9,7 +9,7 @@ use clap::{Arg, Args, Command, ValueHint};
 
 use crate::config::{KEYS, RedisServer};
 use crate::disk::Real;
-use crate::raft::Seed;
+use crate::raft::is_first_start;
 
 /// The sources of settings. Flags override the environment, which overrides the file.
 #[derive(Args, Clone, Debug, Default)]
@@ -58,7 +58,7 @@ pub(super) fn data_dir() -> impl TypedValueParser<Value = PathBuf> {
 
 /// The `dir` of a `redis-server` stands for the data directory in it, so a command is the same for both kinds of node.
 fn find_node(directory: PathBuf) -> PathBuf {
-    let has_node = |path: &Path| matches!(Seed::new(Arc::new(Real), path).is_first_start(), Ok(false));
+    let has_node = |path: &Path| matches!(is_first_start(Arc::new(Real), path), Ok(false));
     let inner = directory.join(RedisServer::DATA_DIR);
     if !has_node(&directory) && has_node(&inner) { inner } else { directory }
 }

@@ -14,7 +14,7 @@ mod users;
 mod values;
 
 pub(crate) use access::{closes_default_user, read_acl_file};
-pub(crate) use server::{RedisPaths, RedisServer};
+pub(crate) use server::{RedisPaths, RedisServer, StartFrom};
 pub(crate) use table::is_redis_argument;
 pub(crate) use users::read_users;
 pub(crate) use values::{SavePoint, Values};

@@ -27,6 +27,8 @@ use crate::text::trim;
 const PROTECTED_MODE: &str = "KVORUM_PROTECTED_MODE";
 const SKIP_UNSUPPORTED_KEYS: &str = "KVORUM_SKIP_UNSUPPORTED_KEYS";
 
+const START_FROM: &str = "KVORUM_START_FROM";
+
 const OPEN_HTTP: &str = "`http.listen` is reachable from other machines without a password: listen on 127.0.0.1, or \
     start with --requirepass PASSWORD or --protected-mode no";
 
@@ -48,6 +50,7 @@ pub(crate) struct RedisServer {
     pub(crate) paths: RedisPaths,
     pub(crate) values: Values,
     pub(crate) skips_unsupported_keys: bool,
+    pub(crate) start_from: Option<StartFrom>,
     /// Whether a temporary directory may replace a data directory that cannot be used.
     pub(crate) may_use_temporary_dir: bool,
     /// The socket of systemd, if the server is `supervised`.
@@ -61,6 +64,13 @@ pub(crate) struct RedisServer {
     pub(crate) warnings: Vec<String>,
     pub(crate) dir: PathBuf,
     settings: Vec<Found>,
+}
+
+/// The user's choice between the files of Redis and the store.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum StartFrom {
+    Files,
+    Store,
 }
 
 /// The places of Redis's data.
@@ -103,6 +113,7 @@ impl RedisServer {
             renames: read_renames(&given)?,
             values: Values::read(&given),
             skips_unsupported_keys: switch(sources, SKIP_UNSUPPORTED_KEYS, false)?,
+            start_from: start_from(sources)?,
             ..RedisServer::default()
         };
         server.values.set("protected-mode", if server.is_protected { "yes" } else { "no" });
@@ -378,10 +389,21 @@ fn variable<'a>(sources: &'a Sources, name: &str) -> Option<&'a OsString> {
         .map(|(_, value)| value)
 }
 
+fn word(sources: &Sources, name: &str) -> String {
+    variable(sources, name).map(|value| trim(&value.to_string_lossy()).to_lowercase()).unwrap_or_default()
+}
+
+fn start_from(sources: &Sources) -> Result<Option<StartFrom>, Error> {
+    match word(sources, START_FROM).as_str() {
+        "" => Ok(None),
+        "files" => Ok(Some(StartFrom::Files)),
+        "store" => Ok(Some(StartFrom::Store)),
+        _ => Err(Error::Invalid(format!("{START_FROM}: expected files or store"))),
+    }
+}
+
 fn switch(sources: &Sources, name: &str, default: bool) -> Result<bool, Error> {
-    match trim(
-        &variable(sources, name).map(|value| value.to_string_lossy().to_lowercase()).unwrap_or_default(),
-    ) {
+    match word(sources, name).as_str() {
         "" => Ok(default),
         // YAML turns an unquoted `yes` into `true`.
         "yes" | "true" => Ok(true),

@@ -100,7 +100,7 @@ struct Member {
     sync_us: Option<u64>,
     /// Round trip of the leader's last heartbeat, in microseconds. Null for the leader.
     round_trip_us: Option<u64>,
-    /// Names a disk or a link that is slower than the cluster tolerates. Absent otherwise.
+    /// Names what needs attention, such as a slow disk or link. Absent otherwise.
     #[oai(skip_serializing_if_is_none)]
     warning: Option<String>,
 }
@@ -144,7 +144,7 @@ impl ClusterBody {
 }
 
 fn shown(member: MemberStatus, latencies: &Latencies, leader: Option<u64>, last: u64) -> Member {
-    let Latency { sync_us, round_trip_us, warning } =
+    let Latency { sync_us, round_trip_us, warning, .. } =
         latencies.get(&member.node).cloned().unwrap_or_default();
     let silent_ms = member.silent.map(|silent| u64::try_from(silent.as_millis()).unwrap_or(u64::MAX));
     let lag_entries = member.matched_index.map(|matched| last.saturating_sub(matched));

@@ -5,6 +5,7 @@ pub(super) mod layout;
 pub(super) mod layout_hash;
 pub(super) mod libraries;
 pub(super) mod link;
+pub(super) mod order;
 pub(super) mod sources;
 pub(super) mod store;
 pub(super) mod stream;

@@ -5,6 +5,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use siphasher::sip::SipHasher13;
 
 use crate::commands::hyperloglog_registers;
+use crate::model;
 
 /// Ends a text in a [`stable_hash`]. UTF-8 never has this byte.
 pub(crate) const TEXT_END: &[u8] = b"\xff";
@@ -41,6 +42,19 @@ impl Kind {
     /// The number of words of an element.
     pub(crate) fn width(self) -> usize {
         if matches!(self, Kind::Hash | Kind::SortedSet) { 2 } else { 1 }
+    }
+}
+
+impl From<Kind> for model::Kind {
+    fn from(kind: Kind) -> model::Kind {
+        match kind {
+            Kind::String => model::Kind::String,
+            Kind::Hash => model::Kind::Hash,
+            Kind::List => model::Kind::List,
+            Kind::Set => model::Kind::Set,
+            Kind::SortedSet => model::Kind::SortedSet,
+            Kind::Stream => model::Kind::Stream,
+        }
     }
 }
 

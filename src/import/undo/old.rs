@@ -10,6 +10,7 @@ use super::socket::{BATCH_KEYS, Mode};
 use crate::client::{Cmd, cmd};
 use crate::commands::{Conflict, Offer, glob};
 use crate::import::error::Error;
+use crate::import::server::order::Turn;
 use crate::import::server::store::now_ms;
 use crate::model::{Class, Database, Elements, EvictionRules, Key, Kind, Slot, StreamId, Timestamp, Victims};
 use crate::rdb::{Piece, payload};
@@ -23,10 +24,6 @@ const WINDOW_KEYS: usize = 16 * BATCH_KEYS;
 
 /// A hash counts as whole without the fields that expire within this time.
 const FIELD_HORIZON_MS: u64 = 120_000;
-
-/// The types that workers take from, in the order in which they appear. Sets hold the dependencies of jobs, so they precede
-/// the schedules and the queues.
-const QUEUE_KINDS: [Kind; 4] = [Kind::Set, Kind::SortedSet, Kind::Stream, Kind::List];
 
 pub(crate) struct Options {
     pub(crate) data_dir: PathBuf,
@@ -121,7 +118,7 @@ impl Old<'_> {
         let victims =
             if class == Class::Normal && !self.options.evicts { Victims::Spare } else { Victims::None };
         // A record for each key of a cache would take too much room.
-        let is_recorded = class != Class::Normal || QUEUE_KINDS.contains(&entry.kind());
+        let is_recorded = class != Class::Normal || Turn::of(entry.kind(), key.as_bytes()) != Turn::Data;
         Candidate {
             key: key.in_database(database),
             is_recorded,
@@ -184,14 +181,12 @@ impl Candidate {
     }
 
     /// Its turn among the keys that workers take from. `None` for a string or a hash.
-    pub(super) fn turn(&self) -> Option<usize> {
-        let turn = QUEUE_KINDS.iter().position(|kind| *kind == self.entry.kind())?;
-        Some(if self.is_marker() { QUEUE_KINDS.len() } else { turn })
+    pub(super) fn turn(&self) -> Option<Turn> {
+        Some(Turn::of(self.entry.kind(), self.key.as_bytes())).filter(|turn| *turn != Turn::Data)
     }
 
-    /// Whether it is the key that wakes the workers of BullMQ. They take it once, and then look into the queues beside it.
     pub(super) fn is_marker(&self) -> bool {
-        self.entry.kind() == Kind::SortedSet && self.key.as_bytes().ends_with(b":marker")
+        self.turn() == Some(Turn::Marker)
     }
 
     /// The whole value.

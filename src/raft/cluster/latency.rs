@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::membership::Members;
 use crate::model::NodeId;
+use crate::raft::peer::message::MemberOverview;
 
 /// The longest sync that `guarantees.md` allows.
 const MAX_SYNC_MS: u64 = 500;
@@ -17,6 +18,8 @@ const MAX_ROUND_TRIP_MS: u64 = 400;
 /// The reason why a member that responds stores no entries.
 pub(super) const HUNG_DISK: &str = "its disk hangs";
 
+const FOREIGN_FILES: &str = "it has files of Redis that the cluster has not loaded: see its log";
+
 pub(crate) type Latencies = BTreeMap<NodeId, Latency>;
 
 #[derive(Clone, Debug, Default)]
@@ -24,8 +27,17 @@ pub(crate) struct Latency {
     pub(crate) sync_us: Option<u64>,
     /// `None` for the leader itself.
     pub(crate) round_trip_us: Option<u64>,
+    pub(crate) is_slow: bool,
     /// Names the disk or the link that is too slow.
     pub(crate) warning: Option<String>,
+}
+
+impl Latency {
+    /// Adds the member's other warnings, which operators see in the same place.
+    pub(super) fn with_warnings_of(self, member: &MemberOverview) -> Latency {
+        let files = member.has_foreign_files.then(|| FOREIGN_FILES.to_owned());
+        Latency { warning: joined([self.warning, files]), ..self }
+    }
 }
 
 impl Members {
@@ -57,8 +69,8 @@ impl Members {
                 max_round_trip_ms.min(MAX_ROUND_TRIP_MS),
             ),
         ];
-        let warning = warnings.into_iter().flatten().reduce(|disk, link| format!("{disk}; {link}"));
-        Latency { sync_us, round_trip_us, warning }
+        let warning = joined(warnings);
+        Latency { sync_us, round_trip_us, is_slow: warning.is_some(), warning }
     }
 
     /// Whether a member stores no entries because of its disk. It still responds to heartbeats.
@@ -68,4 +80,8 @@ impl Members {
             false => self.leader.roster.report(node).is_some_and(|report| report.has_hung_disk),
         }
     }
+}
+
+fn joined(warnings: impl IntoIterator<Item = Option<String>>) -> Option<String> {
+    warnings.into_iter().flatten().reduce(|all, next| format!("{all}; {next}"))
 }

@@ -88,6 +88,8 @@ pub(crate) struct Members {
     pub(super) absent: StopGrants,
     /// How long this node's disk takes to sync.
     pub(crate) sync_latency: SyncLatency,
+    /// Whether this node has started beside files of Redis that it has neither written nor loaded.
+    pub(crate) has_foreign_files: AtomicBool,
     /// Free bytes of this node's disk, as last measured.
     pub(crate) free_disk_bytes: Mutex<Option<u64>>,
     /// The address for Redis clients that each member has announced, this node included.
@@ -118,6 +120,7 @@ impl Members {
             stopping: StopRequest::default(),
             absent: StopGrants::default(),
             sync_latency: SyncLatency::default(),
+            has_foreign_files: AtomicBool::new(false),
             free_disk_bytes: Mutex::default(),
             redis_addresses: Mutex::default(),
             stats_source: OnceLock::new(),

@@ -121,6 +121,10 @@ impl Members {
                     || self.leader.roster.rolled_back(id).is_some()
                     || is_own && self.replica.diverged.load(Ordering::Relaxed),
                 trouble: troubles.remove(&id).filter(|_| leads && !is_own).or(hung_disk),
+                has_foreign_files: match is_own {
+                    true => self.has_foreign_files.load(Ordering::Relaxed),
+                    false => report.as_ref().is_some_and(|report| report.has_foreign_files),
+                },
                 sync_us,
                 round_trip_us,
                 out_of_disk: match is_own {
@@ -177,6 +181,7 @@ impl Members {
             may_stop: self.stopping.is_granted.load(Ordering::Relaxed),
             sync_us: self.sync_latency.sync_us(),
             has_hung_disk: self.sync_latency.is_hung(),
+            has_foreign_files: self.has_foreign_files.load(Ordering::Relaxed),
             fsync_p99_us: self.sync_latency.p99_us(),
             out_of_disk: self.leader.batcher.disks.is_out_of_disk(),
             free_disk_bytes: *self.free_disk_bytes.lock(),
@@ -204,7 +209,10 @@ impl Members {
         };
         let checkpoint = self.replica.checkpoints.newest();
         let latency = |member: &MemberOverview| {
-            (NodeId(member.node), self.check_latency(member.sync_us, member.round_trip_us))
+            (
+                NodeId(member.node),
+                self.check_latency(member.sync_us, member.round_trip_us).with_warnings_of(member),
+            )
         };
         let latencies = overview.members.iter().map(latency).collect();
         let cluster = Cluster {

@@ -13,7 +13,7 @@ use crate::model::codec::{self, Assembly, DecodeError, Stage};
 use crate::model::{Command, Database, LogEntry, Mutation, Reason, Round, Timestamp};
 use crate::raft::OpenError;
 use crate::raft::log::GroupLog;
-use crate::raft::snapshot::{self, Folder, Loaded, Progress};
+use crate::raft::snapshot::{self, DataVersion, Folder, Loaded, Progress};
 use crate::raft::types::{StoredMembership, decode_membership, encode_membership, from_record, from_wal};
 use crate::store::{Effects, Prebuilt, Store};
 use crate::wal::{self, Identity, Survey, Wal};
@@ -34,6 +34,8 @@ pub(super) struct Replay {
     pub(super) until: Option<Timestamp>,
     /// The databases that the last entry has cleared.
     pub(super) cleared: BTreeSet<Database>,
+    /// The time of the last write of a client, or of the snapshot if the log has none.
+    pub(super) written_at: Timestamp,
     effects: Effects,
     staged: Staged,
 }
@@ -64,7 +66,13 @@ impl Replay {
         let Some(Loaded { meta, store, path, .. }) = loaded else { return Ok(Replay::default()) };
         let membership = decode_membership(meta.membership_log.map(from_wal), &meta.membership);
         let membership = membership.map_err(|error| OpenError::io(&path, error))?;
-        Ok(Replay { store, last: Some(meta.last_log), membership, ..Replay::default() })
+        Ok(Replay {
+            written_at: store.now(),
+            store,
+            last: Some(meta.last_log),
+            membership,
+            ..Replay::default()
+        })
     }
 
     /// Everything in a locked directory, also entries that may not be committed.
@@ -191,7 +199,11 @@ impl Replay {
         if self.until.is_some_and(|until| entry.at > until) {
             return Ok(false);
         }
+        let before = DataVersion::written(&self.store);
         self.apply_entry(index, &entry, round.as_ref());
+        if DataVersion::written(&self.store) != before {
+            self.written_at = entry.at;
+        }
         Ok(true)
     }
 

@@ -1,53 +1,136 @@
-//! [`StoppedNode`]: changes the store of a standalone node before its start, in one step.
+//! [`StoppedNode`]: gives a node another store before its start, in one step.
 //!
-//! The changed store becomes a snapshot that lies one entry beyond the log. A start treats that like a log that has lost
-//! its end: it continues from the snapshot. A crash leaves the snapshot whole or absent.
+//! * A changed store becomes a snapshot that lies one entry beyond the log. A start treats that like a log that has lost its
+//!   end: it continues from the snapshot. A crash leaves the snapshot whole or absent.
+//! * A new store becomes a [`Seed`]. The node then begins with an ordinary [restore](mod@super::restore), which is whole or
+//!   repeated after a crash.
 //!
-//! Invariant: the node is [standalone](super::standalone), so no other node has an entry at that index.
+//! Invariant: the node is the only member, so no other node has an entry at that index.
 
+use std::io::ErrorKind;
 use std::path::Path;
 use std::sync::Arc;
 
 use super::identity::Directory;
 use super::replay::Replay;
+use super::restore::REVISION_STEP;
+use super::retirement::KEPT_IN_PLACE;
 use crate::disk::{Disk, Lock};
-use crate::raft::OpenError;
-use crate::raft::snapshot::Folder;
+use crate::model::Timestamp;
+use crate::raft::member::{hex, random_id};
+use crate::raft::snapshot::{DataVersion, Folder};
+use crate::raft::{Lifetimes, OpenError, Restore};
 use crate::store::Store;
-use crate::wal::{self, Identity};
+use crate::wal;
 
+/// The suffix lets `kvorum restore` ignore a leftover.
+const SEED_FOLDER: &str = "seed.tmp";
+
+/// A locked data directory.
 pub(crate) struct StoppedNode {
     directory: Directory,
-    identity: Identity,
     replay: Replay,
     _lock: Lock,
 }
 
+/// A backup that a first start writes for itself.
+pub(crate) struct Seed {
+    pub(crate) restore: Restore,
+    /// The version with which the node will begin.
+    pub(crate) version: DataVersion,
+}
+
+/// Whether the directory has never had a node. The history outlasts a node that was set aside.
+pub(crate) fn is_first_start(disk: Arc<dyn Disk>, data_dir: &Path) -> Result<bool, OpenError> {
+    let directory = Directory::new(disk, data_dir);
+    Ok(!directory.has_node()? && !directory.names(data_dir)?.iter().any(|name| name == "history"))
+}
+
 impl StoppedNode {
-    /// Locks the directory. `None` unless it has a standalone node.
-    pub(crate) fn open(disk: Arc<dyn Disk>, data_dir: &Path) -> Result<Option<StoppedNode>, OpenError> {
+    pub(crate) fn lock(disk: Arc<dyn Disk>, data_dir: &Path) -> Result<StoppedNode, OpenError> {
         let directory = Directory::new(disk, data_dir);
-        let lock = directory.lock()?;
-        if !directory.has_node()? || !directory.is_standalone()? {
-            return Ok(None);
+        Ok(StoppedNode { _lock: directory.lock()?, directory, replay: Replay::default() })
+    }
+
+    /// Whether the directory has at most the beginnings of a first start.
+    pub(crate) fn is_empty(&self) -> Result<bool, OpenError> {
+        let directory = &self.directory;
+        if directory.has_node()? || directory.is_being_recovered()? {
+            return Ok(false);
         }
-        let known = directory.known()?;
-        Ok(known.map(|identity| StoppedNode { directory, identity, replay: Replay::default(), _lock: lock }))
+        Ok(directory.is_being_restored()?
+            || directory.names(&directory.snapshots())?.is_empty()
+                && directory.log_is_blank().unwrap_or(false))
     }
 
-    pub(crate) fn cluster(&self) -> u128 {
-        self.identity.cluster
+    /// Whether the node has last run [without peers](super::standalone).
+    pub(crate) fn is_standalone(&self) -> bool {
+        self.directory.is_standalone().unwrap_or(false)
     }
 
-    pub(crate) fn read_store(&mut self, config: wal::Config) -> Result<Store, OpenError> {
-        self.replay = Replay::of_directory(&self.directory, self.identity, config)?;
-        Ok(std::mem::take(&mut self.replay.store))
+    /// Lets a new node without a peer listener start again after a power cut during its first start.
+    pub(crate) fn mark_standalone(&self) -> Result<(), OpenError> {
+        self.directory.mark_standalone()
+    }
+
+    /// The id that the cluster has, or will have if this node creates it.
+    pub(crate) fn cluster(&self) -> Result<u128, OpenError> {
+        let identity =
+            if self.directory.has_node()? { self.identity()? } else { self.directory.first_identity()? };
+        Ok(identity.cluster)
+    }
+
+    /// `None` if the cluster has other members or shards.
+    pub(crate) fn read_store(&mut self, config: wal::Config) -> Result<Option<Store>, OpenError> {
+        let identity = self.identity()?;
+        self.replay = Replay::of_directory(&self.directory, identity, config)?;
+        let is_alone = self.replay.membership.nodes().all(|(node, _)| *node == identity.node);
+        Ok(Some(std::mem::take(&mut self.replay.store)).filter(|store| is_alone && store.shard().is_none()))
+    }
+
+    /// The time of the last write to the store that was read.
+    pub(crate) fn written_at(&self) -> Timestamp {
+        self.replay.written_at
     }
 
     /// Makes the node start with `store`, which comes from [`StoppedNode::read_store`].
     pub(crate) fn write_store(&mut self, store: Store) -> Result<(), OpenError> {
+        self.mark_standalone()?;
         let folder = Folder::open(Arc::clone(self.directory.disk()), &self.directory.snapshots())?;
         self.replay.continue_with(store);
-        std::mem::take(&mut self.replay).save(&self.directory, self.identity.cluster, &folder).map(drop)
+        std::mem::take(&mut self.replay).save(&self.directory, self.cluster()?, &folder).map(drop)
+    }
+
+    /// Prepares a new node with `store`. The files of an earlier node move aside, except for `staying`.
+    pub(crate) fn write_seed(&self, store: Store, staying: &str) -> Result<Seed, OpenError> {
+        let directory = &self.directory;
+        let mut version = DataVersion::of(&store);
+        version.revision += REVISION_STEP;
+        Seed::remove(directory.disk().as_ref(), directory.root())?;
+        let folder = Folder::open(Arc::clone(directory.disk()), &directory.root().join(SEED_FOLDER))?;
+        let file = Replay::of_store(store).save(directory, 1, &folder)?;
+        if !self.is_empty()? {
+            let aside = format!("lost-{}", hex(random_id()));
+            directory.set_aside(&aside, &[&KEPT_IN_PLACE[..], &[SEED_FOLDER, staying]].concat())?;
+            tracing::warn!(to = %directory.root().join(aside).display(), "moved the earlier store aside");
+        }
+        Ok(Seed { restore: Restore { file, lifetimes: Lifetimes::Deadline }, version })
+    }
+
+    fn identity(&self) -> Result<wal::Identity, OpenError> {
+        self.directory
+            .known()?
+            .ok_or_else(|| self.directory.foreign("the log has content but there is no node.json"))
+    }
+}
+
+impl Seed {
+    /// The process must hold the lock of the directory.
+    pub(crate) fn remove(disk: &dyn Disk, data_dir: &Path) -> Result<(), OpenError> {
+        let path = data_dir.join(SEED_FOLDER);
+        match disk.remove_dir_all(&path) {
+            Err(error) if error.kind() != ErrorKind::NotFound => Err(OpenError::io(path, error)),
+            _ => Ok(()),
+        }
     }
 }

@@ -1,6 +1,7 @@
 //! Reads of the whole store for files outside the data directory.
 
 use std::io;
+use std::sync::atomic::Ordering::Relaxed;
 
 use tokio::time::{Duration, Instant, sleep};
 
@@ -26,8 +27,13 @@ impl Node {
         self.group.snapshots.read_live(&self.group.replica, work).await.map_err(io::Error::other)?
     }
 
+    /// Shows in the status of the cluster that this member has files of Redis from elsewhere.
+    pub(crate) fn note_foreign_files(&self) {
+        self.group.members.has_foreign_files.store(true, Relaxed);
+    }
+
     /// Prepares the last dump of a node that is about to close: no snapshot delays it. A node without peers also stops
-    /// its own entries, because the expiry of a hash field would look like a write after the dump.
+    /// its own entries, because version 0.4 would take the expiry of a hash field for a write after the dump.
     pub(crate) async fn prepare_last_dump(&self) {
         self.group.snapshots.stop();
         if self.peer_addresses().len() == 1 {

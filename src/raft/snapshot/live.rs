@@ -21,7 +21,7 @@ type Visit<'a> = &'a mut dyn FnMut(Content<'_>) -> io::Result<()>;
 /// Changes with every write of a key or a library.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct DataVersion {
-    revision: u64,
+    pub(in crate::raft) revision: u64,
     /// The hash of the libraries, which take no revisions.
     libraries: u64,
 }
@@ -29,6 +29,21 @@ pub(crate) struct DataVersion {
 impl DataVersion {
     pub(crate) fn of(store: &Store) -> DataVersion {
         DataVersion { revision: store.revision(), libraries: store.registry().libraries().hash() }
+    }
+
+    /// The version after the last write of a client. The expiry of a field is none.
+    pub(crate) fn written(store: &Store) -> DataVersion {
+        DataVersion { revision: store.written_revision(), ..DataVersion::of(store) }
+    }
+
+    /// Whether the store has had this version, and no client has written since.
+    pub(crate) fn is_current(self, store: &Store) -> bool {
+        let written = DataVersion::written(store);
+        self.libraries == written.libraries && (written.revision..=store.revision()).contains(&self.revision)
+    }
+
+    pub(crate) fn is_after(self, other: DataVersion) -> bool {
+        self.revision > other.revision
     }
 
     pub(crate) fn changes_since(self, earlier: DataVersion) -> u64 {

@@ -88,7 +88,7 @@ async fn begin(session: &Session, file: RedisFile) -> Result<(), Error> {
         if is_running {
             return Err(Error::Conflict("a save is already in progress".into()));
         }
-        drop(redis.save(file));
+        redis.begin_save(file).await;
         Ok(())
     };
     kv.audit.as_admin(caller, action, "", begin).await
@@ -111,8 +111,7 @@ pub(super) async fn shut_down(session: &mut Session, request: &Request<'_>) -> R
     let redis = kv.redis.as_ref().ok_or(Failure::NOT_HERE)?;
     let stopped = kv.audit.audited(&session.caller(), "shutdown", "", redis.shut_down(options)).await;
     stopped.map_err(|error| Failure::new(format!("ERR Errors trying to SHUTDOWN. Check logs. ({error})")))?;
-    // The client takes the end of its connection for the end of the server, so the listener closes first.
-    session.stopping.begun().await;
+    session.awaits_exit = true;
     session.is_closing = true;
     Ok(())
 }

@@ -156,9 +156,19 @@ impl<S: Stream> Connection<S> {
         }
     }
 
+    /// Closes the socket. That of SHUTDOWN stays open until the process ends, because its client then takes the files for final.
+    pub(super) fn release(self) {
+        if self.session.awaits_exit {
+            std::mem::forget(self.stream);
+        }
+    }
+
     /// Ends the connection. A socket that closes with unread bytes is reset, and most clients read no reply before they
     /// have sent the whole request. So the rest of a rejected request is drained first.
     async fn close(&mut self, mut ends: Ends) -> io::Result<()> {
+        if self.session.awaits_exit {
+            return Ok(());
+        }
         self.stream.shutdown().await?;
         if self.is_rejected {
             let _busy = self.watch.begin(false);

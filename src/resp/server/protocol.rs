@@ -125,8 +125,10 @@ impl Protocol for Resp {
         let mut session = Session::new(Arc::clone(&self.shared), (remote, local), Arc::clone(&watch));
         session.requester.is_own_shard_only = self.is_cluster_port;
         session.is_proxied = stream.peer().is_some_and(|peer| Some(peer) != remote);
+        let mut connection = Connection::new(stream, session, watch);
         // An error of a connection concerns only its client, who sees it.
-        let _ = Connection::new(stream, session, watch).run(stopping).await;
+        let _ = connection.run(stopping).await;
+        connection.release();
     }
 
     fn idle_timeout(&self) -> Option<Duration> {

@@ -198,6 +198,8 @@ pub(crate) struct Session {
     pub(crate) replies: Replies,
     /// Whether it ends after the replies so far.
     pub(crate) is_closing: bool,
+    /// Whether it has stopped the server with SHUTDOWN.
+    pub(crate) awaits_exit: bool,
     /// Whether it has sent `REPLCONF rdb-only 1`.
     pub(crate) wants_rdb: bool,
     pub(crate) has_pinged: bool,
@@ -243,6 +245,7 @@ impl Session {
             pipeline: Pipeline::default(),
             replies: Replies::On,
             is_closing: false,
+            awaits_exit: false,
             wants_rdb: false,
             has_pinged: false,
             is_proxied: false,

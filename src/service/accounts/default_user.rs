@@ -24,10 +24,10 @@ impl Accounts {
         });
     }
 
-    /// Makes the configured users and passwords work.
-    pub(crate) async fn prepare_configured_users(&self) -> Result<(), Error> {
+    /// Makes the configured users and passwords work. `newer` replaces the users of the start.
+    pub(crate) async fn prepare_configured_users(&self, newer: Option<DeclaredUsers>) -> Result<(), Error> {
         let Some(configured) = self.access.configured.get() else { return Ok(()) };
-        let declared = configured.read().declared.clone();
+        let declared = newer.unwrap_or_else(|| configured.read().declared.clone());
         self.store_declared_users(declared).await?;
         let has_password = configured.read().requirepass.is_some();
         if has_password { self.store_default_user().await } else { Ok(()) }

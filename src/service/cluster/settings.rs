@@ -114,8 +114,12 @@ impl ClusterSettings {
             (_, SettingValue::Prefixes(prefixes)) if !prefixes.is_empty() => true,
             _ => self.value(setting) != *value,
         };
-        self.change(&Principal::Node.into(), wanted.iter().filter(|one| differs(one)).cloned().collect())
-            .await
+        // A setting that needs a higher level fails, and must not hold up the memory limit.
+        let is_possible =
+            |(setting, value): &Assignment| setting.check_level(value, self.node.level()).is_ok();
+        let (possible, others) = wanted.iter().filter(|one| differs(one)).cloned().partition(is_possible);
+        self.change(&Principal::Node.into(), possible).await?;
+        self.change(&Principal::Node.into(), others).await
     }
 
     /// Gives the prefixes for redelivery to a server that is about to become a cluster. Once it has other voters, an empty

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use super::ledger::Accounts;
 use crate::model::{
-    Access, AccountChange, Check, Command, Credential, CredentialId, Denial, Principal, Query, Restrictions,
-    Role, Timestamp, Transaction, User, UserId,
+    Access, AccountChange, Check, Command, Credential, CredentialId, Denial, PasswordHash, Permissions,
+    Principal, Query, Restrictions, Role, Timestamp, Transaction, User, UserId,
 };
 
 /// A principal's rights.
@@ -108,6 +108,14 @@ impl<'a> Rights<'a> {
 }
 
 impl Accounts {
+    /// Whether there are users that no directive of `redis-server` makes.
+    pub(crate) fn has_stored_users(&self) -> bool {
+        !self.users_after(None).all(|user| {
+            user.password.as_ref().is_some_and(PasswordHash::is_placeholder)
+                && (user.is_declared() || user.permissions == Permissions::ALL)
+        })
+    }
+
     /// Rights of `principal` at `now`.
     pub fn rights(&self, principal: &Principal, now: Timestamp) -> Rights<'_> {
         const UNKNOWN: Rights<'static> = Rights::None(Denial::Unauthenticated);

@@ -100,6 +100,10 @@ fn a_lower_level_cannot_store_the_choice() {
         ("CONFIG SET announce-cluster yes", "OK"),
         ("CONFIG SET announce-cluster no", "-ERR announce-cluster needs feature level 8"),
     ]);
+    server
+        .start(&["--announce-cluster no", "--maxmemory 64m"])
+        .check(&[("CONFIG GET maxmemory", "[maxmemory 64000000]")]);
+    server.assert_logged("announce-cluster needs feature level 8");
 }
 
 #[test]

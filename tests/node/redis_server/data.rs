@@ -60,7 +60,6 @@ fn old_files_are_loaded_once() {
         assert!(link.info("everything", "undo_oldest_time") > 0, "the first state dates from its load");
         link.check(&[("EXISTS late", late), ("FLUSHALL", "OK")]);
         assert_eq!(fs::read(server.path("dump.rdb")).unwrap(), before);
-        fs::write(server.path("dump.rdb"), "no longer read").unwrap();
         server.start(&[flag]).check(&[("DBSIZE", "0")]);
     }
 }

@@ -195,7 +195,7 @@ fn a_stop_can_be_killed_at_any_step() {
                 return skip("strace may not attach to a process");
             }
             let is_saved = server.log().contains("saved");
-            let copy = Server::new();
+            let mut copy = Server::new();
             assert!(
                 Command::new("cp")
                     .arg("-a")
@@ -206,7 +206,9 @@ fn a_stop_can_be_killed_at_any_step() {
             );
             seen.push(copy.with_real(&real, flags[0], |link| link.call("GET k")));
             // Redis has rewritten the files, perhaps from the old keys.
-            { copy }.start(&flags).check(&[("GET k", "new")]);
+            copy.try_start(&flags)
+                .unwrap_or_else(|| copy.start_from("store", &flags))
+                .check(&[("GET k", "new")]);
             server.start(&flags).check(&[("GET k", "new")]);
             server.stop();
             assert!(!server.log().contains("not loaded"), "step {step}: {}", server.log());
@@ -277,6 +279,14 @@ fn a_member_saves_only_when_it_has_caught_up() {
     first.start(&[]);
     first.wait_until(|server| server.connect().call("GET k") == "write-2");
     first.assert_logged("member of a cluster");
+    third.wait_until(|server| {
+        let status =
+            program(&["cluster", "status", "--data-dir"]).arg(server.path("kvorum")).output().unwrap();
+        String::from_utf8_lossy(&status.stdout)
+            .matches("files of Redis that the cluster has not loaded")
+            .count()
+            == 1
+    });
     first.kill();
     third.kill();
     second.wait_until(|server| server.connect().call("GET k").starts_with('-'));

@@ -44,7 +44,7 @@ fn sent(address: SocketAddr, lines: &[&str]) -> Link {
 }
 
 /// Starts the server on a disk that is too slow for the start to end.
-fn begin_slowly(server: &mut Server, flags: &[&str]) -> SlowDisk {
+pub(super) fn begin_slowly(server: &mut Server, flags: &[&str]) -> SlowDisk {
     let disk = SlowDisk::at(server.path("delay"));
     for (name, value) in shim::variables(Some(&disk), &[]) {
         server.set(name, value);

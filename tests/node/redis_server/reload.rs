@@ -12,7 +12,7 @@ use crate::harness::program;
 use crate::harness::shim::{self, SlowDisk};
 
 /// A dump with the key `k` and the function `restored`.
-fn backup() -> Vec<u8> {
+pub(super) fn backup() -> Vec<u8> {
     let mut server = Server::new();
     let mut link = server.start(&[]);
     link.load_function("restored", "return 1");
@@ -67,39 +67,159 @@ fn a_replaced_dump_is_loaded() {
     server.start(&flags).check(&[("MGET k n", "[earlier nil]"), ("FCALL earlier 0", "2")]);
 }
 
-/// Goal: where a load could lose a write, the store and the file both stay, and the command in the warning loads the file.
+/// The status of a start that cannot decide.
+const UNDECIDED: i32 = kvorum::cli::Exit::Foreign as i32;
+
+/// Goal: where a load could lose a write, the server exits. Either choice keeps the other side, and lasts.
 #[test]
-fn in_doubt_both_are_kept() {
+fn in_doubt_the_user_chooses() {
     let backup = backup();
     for doubt in ["write", "function", "appendonly", "dbfilename", "no record"] {
+        for side in ["files", "store"] {
+            let mut server = Server::new();
+            let mut link = server.start(&[match doubt {
+                "appendonly" => "--appendonly yes",
+                "dbfilename" => "--dbfilename other.rdb",
+                _ => "--appendonly no",
+            }]);
+            link.check(&[("SET k earlier", "OK"), ("SAVE", "OK")]);
+            match doubt {
+                "write" => _ = link.call("SET late 1"),
+                "function" => _ = link.load_function("late", "return 1"),
+                "dbfilename" => fs::remove_file(server.path("other.rdb")).unwrap(),
+                "no record" => fs::remove_file(server.path("kvorum/redis.json")).unwrap(),
+                _ => {}
+            }
+            server.kill();
+            fs::write(server.path("dump.rdb"), &backup).unwrap();
+            (0..2)
+                .for_each(|_| server.exits(&[], UNDECIDED, "s ago. Start once with KVORUM_START_FROM=files"));
+            let value = if side == "files" { "restored" } else { "earlier" };
+            server.start_from(side, &[]).check(&[("GET k", value)]);
+            server.start(&[]).check(&[("GET k", value), ("SAVE", "OK")]);
+            assert_eq!(fs::read(server.path("dump.rdb.kept-1")).unwrap(), backup);
+            assert_eq!(has(&server.path("dump.rdb.before-load-1"), "earlier"), side == "files");
+        }
+    }
+}
+
+/// Goal: a file from before the last write is passed over, and the command in the warning loads it.
+#[test]
+fn an_older_file_is_only_reported() {
+    let mut server = Server::new();
+    let mut link = server.start(&[]);
+    fs::write(server.path("dump.rdb"), backup()).unwrap();
+    fs::File::open(server.path("dump.rdb")).unwrap().set_modified(std::time::UNIX_EPOCH).unwrap();
+    link.check(&[("SET k stored", "OK")]);
+    let mut link = server.start(&[]);
+    assert_eq!(link.call("GET k"), "stored");
+    let log = server.log();
+    let arguments = log.split_once("run `kvorum ").unwrap().1.split('`').next().unwrap();
+    let import = Command::new("sh")
+        .args(["-c", &format!("\"$0\" {arguments}")])
+        .arg(program(&[]).get_program())
+        .output()
+        .unwrap();
+    assert_eq!(link.call("GET k"), "restored", "{import:?}");
+}
+
+#[test]
+fn a_choice_of_the_files_acts_once() {
+    let mut server = Server::new();
+    server.start(&[]).check(&[("INCR n", "1"), ("SAVE", "OK"), ("INCR n", "2")]);
+    for (side, count) in [("files", "2"), (" Files\r", "3"), ("files", "4"), ("", "5"), ("files", "2")] {
+        server.start_from(side, &[]).check(&[("INCR n", count)]);
+    }
+    server.set("KVORUM_START_FROM", "dump");
+    server.exits(&[], 78, "expected files or store");
+}
+
+#[test]
+fn a_store_without_writes_loads_a_dump() {
+    for lines in [&[][..], &["HSET h a 1", "HSETEX h PX 300 FIELDS 1 b 1", "SAVE"]] {
         let mut server = Server::new();
-        let mut link = server.start(&[match doubt {
-            "appendonly" => "--appendonly yes",
-            "dbfilename" => "--dbfilename other.rdb",
-            _ => "--appendonly no",
-        }]);
-        link.check(&[("SET k stored", "OK"), ("SAVE", "OK")]);
-        match doubt {
-            "write" => _ = link.call("SET late 1"),
-            "function" => _ = link.load_function("late", "return 1"),
-            "no record" => fs::remove_file(server.path("kvorum/redis.json")).unwrap(),
-            _ => {}
+        let mut link = server.start(&["--save", "--notify-keyspace-events Eh"]);
+        let mut subscriber = server.connect();
+        subscriber.call("SUBSCRIBE __keyevent@0__:hexpired");
+        if !link.calls(lines).is_empty() {
+            assert!(subscriber.text().contains("hexpired"));
+        }
+        server.stop();
+        fs::write(server.path("dump.rdb"), backup()).unwrap();
+        server.start(&["--save"]).check(&[("KEYS *", "[k]")]);
+    }
+}
+
+/// Goal: this also holds after a start with a peer listener that nobody has joined.
+#[test]
+fn a_server_that_founds_a_cluster_loads_changed_files() {
+    let mut server = Server::new();
+    server.start(&[]).check(&[("SET k old", "OK")]);
+    server.set("KVORUM_PEER__LISTEN", free_port());
+    for _ in 0..2 {
+        server.stop();
+        fs::write(server.path("dump.rdb"), backup()).unwrap();
+        server.start(&[]).check(&[("GETSET k old", "restored")]);
+    }
+}
+
+#[test]
+fn a_server_leaves_the_store_of_its_neighbour() {
+    let mut server = Server::new();
+    server.start(&["--dbfilename queue.rdb"]).check(&[("RPUSH jobs a", "1")]);
+    server.stop();
+    server.exits(&["--dbfilename cache.rdb", "--save"], UNDECIDED, "KVORUM_DATA__DIR");
+    fs::rename(server.path("queue.rdb"), server.path("moved.rdb")).unwrap();
+    server.start(&["--dbfilename moved.rdb"]).check(&[("RPUSH jobs b", "2")]);
+    server.start_from("store", &[]).check(&[("RPUSH jobs c", "3")]);
+    server.start(&[]).check(&[("LLEN jobs", "3")]);
+}
+
+/// Goal: the files replace a damaged store on request, but never open a server that its stored users have guarded.
+#[test]
+fn the_files_replace_a_damaged_store() {
+    for has_users in [false, true] {
+        let mut server = Server::new();
+        let mut link = server.start(&[]);
+        link.check(&[("SET k saved", "OK"), ("SAVE", "OK")]);
+        if has_users {
+            link.check(&[("ACL SETUSER default resetpass >secret", "OK")]);
+            server.wait_until(|server| has(&server.path("kvorum/redis.json"), "\"has_stored_users\": true"));
         }
         server.kill();
-        fs::write(server.path("dump.rdb"), &backup).unwrap();
-        let mut link = server.start(&[]);
-        assert_eq!(link.call("GET k"), "stored", "{doubt}");
-        let log = server.log();
-        let arguments = log.split_once("run `kvorum ").unwrap().1.split('`').next().unwrap();
-        let import = Command::new("sh")
-            .args(["-c", &format!("\"$0\" {arguments}")])
-            .arg(program(&[]).get_program())
-            .output()
-            .unwrap();
-        assert_eq!(link.call("GET k"), "restored", "{import:?}");
-        server.stop();
-        assert_eq!(fs::read(server.path("dump.rdb.kept-1")).unwrap(), backup);
+        fs::write(server.path("kvorum/wal").join(&server.names("kvorum/wal")[0]), "cut").unwrap();
+        assert!(server.try_start(&[]).is_none());
+        server.assert_logged("start once with KVORUM_START_FROM=files");
+        server.set("KVORUM_START_FROM", "files");
+        if has_users {
+            server.exits(&[], UNDECIDED, "--requirepass");
+        }
+        let flags = Vec::from_iter(has_users.then_some("--requirepass new"));
+        server.start(&flags).check(&[("AUTH default new", "OK"), ("GET k", "saved")]);
+        assert!(server.names("kvorum").iter().any(|name| name.starts_with("lost-")));
     }
+}
+
+/// Goal: an archive of a running server may have a whole log from before its dump.
+#[test]
+fn a_store_that_is_older_than_its_dump_is_not_served() {
+    let mut server = Server::new();
+    server.start(&[]).check(&[("SET k old", "OK")]);
+    server.stop();
+    assert!(
+        Command::new("cp")
+            .arg("-r")
+            .args([server.path("kvorum/wal"), server.path("wal")])
+            .status()
+            .unwrap()
+            .success()
+    );
+    server.start(&[]).check(&[("SET k new", "OK")]);
+    server.stop();
+    fs::remove_dir_all(server.path("kvorum/wal")).unwrap();
+    fs::rename(server.path("wal"), server.path("kvorum/wal")).unwrap();
+    server.exits(&[], UNDECIDED, "the store lacks");
+    server.start_from("files", &[]).check(&[("GET k", "new")]);
 }
 
 /// Goal: no missing or damaged file costs a key, and the next stop leaves whole files again.
@@ -128,7 +248,11 @@ fn damage_never_empties_the_store() {
                 )
                 .unwrap();
             }
-            server.start(&flags).check(&[("GET k", "stored")]);
+            let is_damaged = content.is_some_and(|bytes| !bytes.is_empty()) || file.ends_with("base.rdb");
+            if is_damaged {
+                server.exits(&flags, 74, "KVORUM_START_FROM=store");
+            }
+            server.start_from(if is_damaged { "store" } else { "" }, &flags).check(&[("GET k", "stored")]);
             server.assert_logged("is not loaded");
             server.stop();
             assert!(

@@ -68,6 +68,23 @@ impl Server {
         self.connect()
     }
 
+    /// `None` if the server exits instead.
+    pub(super) fn try_start(&mut self, arguments: &[&str]) -> Option<Link> {
+        self.spawn(arguments);
+        eventually("the end of the start", || match self.child.as_mut().unwrap().try_wait().unwrap() {
+            Some(_) => Some(None),
+            None => self.log().contains("Ready to accept").then(|| Some(self.connect())),
+        })
+    }
+
+    /// Starts once with KVORUM_START_FROM.
+    pub(super) fn start_from(&mut self, side: &str, arguments: &[&str]) -> Link {
+        self.set("KVORUM_START_FROM", side);
+        let link = self.start(arguments);
+        self.variables.pop();
+        link
+    }
+
     pub(super) fn wait_until(&mut self, condition: impl Fn(&Server) -> bool) {
         eventually("the server gets there", || {
             assert!(self.child.as_mut().unwrap().try_wait().unwrap().is_none(), "{}", self.log());

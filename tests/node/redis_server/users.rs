@@ -2,6 +2,9 @@
 
 use std::fs;
 
+use rustix::process::{Signal, kill_process};
+
+use super::dumps::members;
 use super::server::Server;
 use crate::harness::http::Connection;
 use crate::harness::ports::free_port;
@@ -103,4 +106,29 @@ fn a_closed_server_stays_closed() {
     let mut server = Server::new();
     server.set("KVORUM_ADMIN_PASSWORD", "long enough");
     server.start(&["--user app on >a ~* +get"]).check(&[("GET k", "-NOAUTH"), ("AUTH app a", "OK")]);
+}
+
+/// Goal: a member that has waited for a quorum since before a change of the `aclfile` does not undo that change.
+#[test]
+fn a_late_member_revives_no_user() {
+    let shared = Server::new();
+    let file = shared.path("users.acl");
+    let declare = |state| {
+        fs::write(&file, format!("user default on nopass ~* &* +@all\nuser leaked {state} >a ~* +@all\n"))
+            .unwrap()
+    };
+    let signal =
+        |servers: &[Server], signal| servers.iter().for_each(|one| kill_process(one.pid(), signal).unwrap());
+    declare("on");
+    let flags = ["--aclfile", file.to_str().unwrap()];
+    let mut servers = members(&flags);
+    signal(&servers[..2], Signal::STOP);
+    servers[2].try_start(&flags).unwrap();
+    signal(&servers[2..], Signal::STOP);
+    signal(&servers[..2], Signal::CONT);
+    declare("off");
+    servers[0].wait_until(|server| server.connect().call("ACL LOAD") == "OK");
+    signal(&servers[2..], Signal::CONT);
+    servers[2].wait_until(|server| server.connect().call("GET k") == "v");
+    servers[0].connect().check(&[("AUTH leaked a", "-WRONGPASS")]);
 }

@@ -245,6 +245,8 @@ pub(crate) struct MemberOverview {
     pub(crate) sync_us: Option<u64>,
     #[prost(uint64, optional, tag = "15")]
     pub(crate) round_trip_us: Option<u64>,
+    #[prost(bool, tag = "16")]
+    pub(crate) has_foreign_files: bool,
 }
 
 /// The leader tells the receiver that its state is wrong.

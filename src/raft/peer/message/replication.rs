@@ -186,6 +186,8 @@ pub(crate) struct Report {
     pub(crate) sync_us: Option<u64>,
     #[prost(bool, tag = "14")]
     pub(crate) has_hung_disk: bool,
+    #[prost(bool, tag = "15")]
+    pub(crate) has_foreign_files: bool,
 }
 
 /// The hash of a member's state after an entry.

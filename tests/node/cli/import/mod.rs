@@ -8,6 +8,7 @@ mod files;
 mod follow;
 mod follower;
 mod limits;
+mod order;
 mod outages;
 mod past;
 mod servers;

@@ -1,0 +1,378 @@
+//! [`Start`]: carries out the [decision](super::decision) before the node opens, and records it afterwards.
+//!
+//! No client is served between the two steps, so a start that is killed there only repeats its work.
+
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use parking_lot::RwLock;
+
+use super::decision::{Decision, Facts, Files, Obstacle, Role, Stored, decide};
+use super::draft::Draft;
+use super::folder::Folder;
+use super::record::{self, FileSet, Fingerprint, Record, State};
+use super::saver::{Saver, has_stored_users};
+use super::survey::{ReadStore, Survey, compare, earlier_file, recorded};
+use crate::clock::{Clock, SystemClock};
+use crate::commands::offline::Offline;
+use crate::config::StartFrom;
+use crate::model::{Level, RegistryChange, Timestamp};
+use crate::raft::snapshot::{DataVersion, LiveContents};
+use crate::raft::{Node, OpenError, Restore, Seed, StoppedNode, find_backup};
+use crate::service::RedisFile;
+use crate::store::Store;
+use crate::{import, rdb, wal};
+
+const CHOOSE: &str = "Start once with KVORUM_START_FROM=files to load the files, or with KVORUM_START_FROM=store to serve the \
+     store. The other side is kept";
+
+const SPENT: &str = "KVORUM_START_FROM=files has acted before, and acts again only after a start without it";
+
+/// The circumstances of a start. Its methods block.
+#[derive(Clone)]
+pub(crate) struct Start {
+    pub(crate) folder: Folder,
+    pub(crate) wal: wal::Config,
+    pub(crate) role: Role,
+    pub(crate) choice: Option<StartFrom>,
+    /// Whether the directory has never had a node.
+    pub(crate) is_first: bool,
+    /// Whether the configuration supplies a login.
+    pub(crate) has_login: bool,
+    /// A backup that a new store takes in place of the files.
+    pub(crate) restore_from: Option<PathBuf>,
+    /// The level and the settings of a new store.
+    pub(crate) level: Level,
+    pub(crate) registry: Vec<RegistryChange>,
+    pub(crate) is_cluster_mode: bool,
+}
+
+/// The state between the two steps.
+pub(crate) struct Prepared {
+    /// The backup with which a new node begins.
+    pub(crate) seed: Option<Restore>,
+    record: Record,
+    is_member: bool,
+    /// Whether the files may replace a damaged store.
+    is_alone: bool,
+}
+
+impl Start {
+    /// Call this before the node opens.
+    pub(crate) fn prepare(&self) -> Result<Prepared, OpenError> {
+        let folder = &self.folder;
+        let mut node = StoppedNode::lock(folder.disk.clone(), &folder.data_dir)?;
+        let mut record = folder.record();
+        let choice = self.take_choice(&mut record)?;
+        let store = self.glance(&node)?;
+        let is_new = matches!(store, Stored::New | Stored::Backup);
+        if is_new {
+            record.forget_store();
+        }
+        let survey = Survey::of(folder, &record, is_new || choice == Some(StartFrom::Files));
+        let needs_stored_users = !self.has_login && record.has_stored_users != Some(false);
+        let mut facts = Facts {
+            files: survey.files,
+            store,
+            choice,
+            role: self.role,
+            flags: survey.flags,
+            needs_stored_users,
+        };
+        let is_alone = !is_new && (self.role == Role::Single || node.is_standalone());
+        let mut read = Ok(None);
+        if decide(facts) == Decision::ReadStore {
+            read = self.read_store(&mut node);
+            facts.store = match read {
+                Ok(Some(ref read)) => survey.classify(folder, &record, read),
+                Ok(None) => Stored::Member,
+                Err(OpenError::Damaged { .. } | OpenError::Foreign { .. }) if is_alone => Stored::Damaged,
+                Err(error) => return Err(error),
+            };
+        }
+        let head = folder.head(survey.kind);
+        let decision = decide(facts);
+        let mut seed = None;
+        match (decision, read) {
+            (Decision::Load, Ok(Some(read))) => self.load(&mut node, read, head, &mut record)?,
+            (Decision::Begin, _) => seed = Some(self.begin(&node, head, &mut record)?),
+            (Decision::Exit(Obstacle::Damage), Err(error)) => return Err(self.advise(error)),
+            (Decision::Exit(obstacle), _) => {
+                return Err(self.explain(obstacle, head, &record, node.written_at()));
+            }
+            (Decision::Follow, _) => self.report_files(&record, "this node is a member of a cluster"),
+            _ if facts.store == Stored::Newer => {
+                self.report_files(&record, "it is older than the last write to the store")
+            }
+            _ => self.report_files(&record, "the store takes precedence"),
+        }
+        if self.role == Role::Single && node.is_empty()? {
+            node.mark_standalone()?;
+        }
+        Ok(Prepared { seed, record, is_member: decision == Decision::Follow, is_alone })
+    }
+
+    /// Call this before the node serves clients.
+    pub(crate) fn finish(
+        &self,
+        prepared: Prepared,
+        opened: Result<Node, OpenError>,
+    ) -> Result<(Node, Arc<Saver>), OpenError> {
+        let Prepared { mut record, is_member, is_alone, .. } = prepared;
+        let folder = &self.folder;
+        let node = opened.map_err(|error| if is_alone { self.advise(error) } else { error })?;
+        Seed::remove(&*folder.disk, &folder.data_dir)?;
+        if self.role == Role::Single {
+            node.mark_standalone()?;
+        }
+        record.loading = None;
+        if is_alone && node.peer_addresses().len() == 1 {
+            self.compare_versions(&node, &mut record)?;
+        }
+        let [selected, _] = folder.kinds();
+        if !is_member {
+            folder.kinds().into_iter().for_each(|kind| self.pass_over(kind, &mut record));
+        } else if compare(folder, &record, selected) == Files::Foreign {
+            node.note_foreign_files();
+        }
+        record.sets.retain(|set| folder.flags().names.contains(&set.place));
+        record.flags = Some(folder.flags());
+        record.has_stored_users = Some(has_stored_users(&node));
+        record.has_forced_files = self.choice == Some(StartFrom::Files);
+        match self.write(&record) {
+            // The next start would load the files again.
+            Err(error) if record.has_forced_files => return Err(error),
+            Err(error) => tracing::warn!(%error, "cannot record the files of Redis"),
+            Ok(()) => {}
+        }
+        Ok((node.clone(), Saver::new(node, folder.clone())))
+    }
+
+    /// The choice that counts. A variable that stays in a Compose file must not undo the writes of each later run.
+    fn take_choice(&self, record: &mut Record) -> Result<Option<StartFrom>, OpenError> {
+        if record.has_forced_files && self.choice == Some(StartFrom::Files) {
+            tracing::warn!("{SPENT}");
+            return Ok(None);
+        }
+        if std::mem::take(&mut record.has_forced_files) {
+            self.write(record)?;
+        }
+        Ok(self.choice)
+    }
+
+    /// The state of the store, as far as it is known without reading it.
+    fn glance(&self, node: &StoppedNode) -> Result<Stored, OpenError> {
+        if matches!(self.role, Role::Seed | Role::Joiner) && !self.is_first && !node.is_standalone() {
+            return Ok(Stored::Member);
+        }
+        if !node.is_empty()? {
+            return Ok(Stored::Unread);
+        }
+        Ok(match self.restore_from.as_ref().filter(|_| !self.folder.existing().is_empty()) {
+            Some(from) if find_backup(&*self.folder.disk, from, None)?.is_some() => Stored::Backup,
+            _ => Stored::New,
+        })
+    }
+
+    fn read_store(&self, node: &mut StoppedNode) -> Result<Option<ReadStore>, OpenError> {
+        let Some(store) = node.read_store(self.wal)? else { return Ok(None) };
+        Ok(Some(ReadStore { store, cluster: node.cluster()?, written_at: node.written_at() }))
+    }
+
+    fn begin(&self, node: &StoppedNode, head: &Path, record: &mut Record) -> Result<Restore, OpenError> {
+        let folder = &self.folder;
+        tracing::info!(file = %head.display(), "loading the data of Redis");
+        for other in folder.existing().into_iter().filter(|other| *other != head) {
+            tracing::info!(file = %other.display(), "this file is not loaded: `appendonly` selects the other one");
+        }
+        // A missing permission has an error of its own, with advice.
+        folder.disk.open_read(head).map_err(|error| OpenError::io(head, error))?;
+        let mut store = Offline::at_level(self.level);
+        if folder.is_of_standalone(head) && !self.is_cluster_mode {
+            store.register(&[RegistryChange::announce_cluster(false)]);
+        }
+        store.register(&self.registry);
+        let store = import::into_store(&*folder.disk, head, store, folder.unsupported)
+            .map_err(|error| first_load_failed(head, &error.to_string()))?;
+        let seed = node.write_seed(store, record::NAME)?;
+        record.forget_store();
+        self.note_load(head, State::new(node.cluster()?, seed.version, folder.is_append_only), record)?;
+        Ok(seed.restore)
+    }
+
+    fn load(
+        &self,
+        node: &mut StoppedNode,
+        read: ReadStore,
+        head: &Path,
+        record: &mut Record,
+    ) -> Result<(), OpenError> {
+        tracing::info!(file = %head.display(), "loading the data of Redis, which has changed since the last save");
+        let (store, backup) = self.replace_keys(head, read.store, record).map_err(|error| {
+            let advice = "Nothing is loaded. To serve the earlier keys of the store, start once with KVORUM_START_FROM=store";
+            OpenError::io(head, io::Error::other(format!("{error}. {advice}")))
+        })?;
+        let state = State::new(read.cluster, DataVersion::of(&store), self.folder.is_append_only);
+        record.loading = Some(state.clone());
+        self.write(record)?;
+        node.write_store(store)?;
+        tracing::warn!(file = %head.display(), backup = %backup.display(), "this file has replaced the keys and functions; the backup has the earlier ones");
+        self.note_load(head, state, record)
+    }
+
+    /// Returns the store with the keys of the files, and the path of an RDB file with its earlier keys.
+    fn replace_keys(&self, head: &Path, store: Store, record: &Record) -> io::Result<(Store, PathBuf)> {
+        let folder = &self.folder;
+        folder.remove_leftovers();
+        let backup = Draft::create(folder, &folder.unused(&folder.paths.dump, "before-load"))?;
+        let store = RwLock::new(store);
+        let contents = LiveContents::begin(&store).map_err(io::Error::other)?;
+        backup.write_rdb(contents, record.dialect.unwrap_or(folder.default_dialect), &|_| Ok(()))?;
+        let emptied = Offline::emptied(store.into_inner()).map_err(io::Error::other)?;
+        let store = import::into_store(&*folder.disk, head, emptied, folder.unsupported)
+            .map_err(|error| io::Error::other(error.to_string()))?;
+        // Only an RDB file proves by its checksum that it is meant to be empty.
+        if store.is_empty() && !rdb::is_rdb(&folder.start(head)) {
+            return Err(io::Error::other("it has no keys, and may be truncated"));
+        }
+        backup.publish()?;
+        Ok((store, backup.target().to_owned()))
+    }
+
+    fn note_load(&self, head: &Path, state: State, record: &mut Record) -> Result<(), OpenError> {
+        let folder = &self.folder;
+        record.dialect = folder.writer(head).or(record.dialect);
+        record.loading = None;
+        record.flags = Some(folder.flags());
+        folder.kinds().into_iter().for_each(|kind| self.pass_over(kind, record));
+        let place =
+            folder.place(if head == folder.paths.dump { RedisFile::Dump } else { RedisFile::AppendOnly });
+        let files = folder.fingerprints(head).map_err(|error| OpenError::io(head, error))?;
+        record.replace(FileSet { place, files, is_own: false, state: Some(state) });
+        self.write(record)
+    }
+
+    /// Records the present files, so that no later start loads them. The next save moves foreign ones aside.
+    fn pass_over(&self, kind: RedisFile, record: &mut Record) {
+        let place = self.folder.place(kind);
+        let files = self.folder.fingerprints(self.folder.head(kind)).unwrap_or_default();
+        if files.iter().any(Fingerprint::has_content) && record.find(&place, &files).is_none() {
+            let state = recorded(&self.folder, record, kind).and_then(|renamed| renamed.state.clone());
+            record.replace(FileSet { place, files, is_own: false, state });
+        }
+    }
+
+    /// A store that is older than its own files is damaged, although it opens.
+    fn compare_versions(&self, node: &Node, record: &mut Record) -> Result<(), OpenError> {
+        let [kind, _] = self.folder.kinds();
+        let file = self.folder.head(kind).display();
+        let state = recorded(&self.folder, record, kind).and_then(|set| set.state.as_ref());
+        let Some(saved) = state.map(|state| state.version) else { return Ok(()) };
+        let changes = node.data_version().changes_since(saved);
+        if saved.is_after(node.data_version()) {
+            if self.choice != Some(StartFrom::Store) {
+                return Err(
+                    self.inconsistent(format!("the store lacks {changes} changes that {file} has. {CHOOSE}"))
+                );
+            }
+            record.forget_store();
+        } else if changes > 0 {
+            tracing::warn!(%file, changes, "the store is newer than this file, and keeps its keys. To return to the file, start once with KVORUM_START_FROM=files");
+        }
+        Ok(())
+    }
+
+    /// Warns of files that the node has neither written nor loaded, and of missing ones.
+    fn report_files(&self, record: &Record, reason: &str) {
+        let folder = &self.folder;
+        let [selected, _] = folder.kinds();
+        for kind in folder.kinds() {
+            let head = folder.head(kind);
+            let file = head.display();
+            let is_expected = folder.exists(head)
+                || record.sets.iter().any(|set| set.place == folder.place(kind) && set.is_own);
+            match compare(folder, record, kind) {
+                Files::Absent if kind == selected && is_expected => {
+                    tracing::warn!(%file, "this file is missing, empty or unreadable, and is not loaded: the store keeps its keys until FLUSHALL");
+                }
+                Files::Foreign => tracing::warn!(
+                    %file,
+                    reason = if kind == selected { reason } else { "`appendonly` selects the other kind" },
+                    "this file is not loaded, and the store keeps its keys. To load it, run `{}`. A save moves it to {}",
+                    folder.import_command(head),
+                    folder.aside(head).display()
+                ),
+                _ => {}
+            }
+        }
+    }
+
+    fn explain(&self, obstacle: Obstacle, head: &Path, record: &Record, written_at: Timestamp) -> OpenError {
+        let file = head.display();
+        self.inconsistent(match obstacle {
+            Obstacle::Doubt | Obstacle::Damage => format!(
+                "{file} is not the file of the last save, and the store may have writes that it lacks. The file was changed {}, and \
+                 the store was last written {}. {CHOOSE}",
+                age(self.folder.changed_at(head)),
+                age(Some(written_at)),
+            ),
+            Obstacle::OtherServer => format!(
+                "it holds the store of a server with other file names, whose {} still exists. Give each server its own \
+                 KVORUM_DATA__DIR. If this is the same server, start it once with KVORUM_START_FROM=store",
+                earlier_file(&self.folder, record).unwrap_or_default().display()
+            ),
+            Obstacle::NoFiles => format!("KVORUM_START_FROM=files needs {file}, which is missing"),
+            Obstacle::Users => "the damaged store may have users, and the files of Redis have none, so anybody could connect. \
+                 Add --requirepass PASSWORD to this start, and then create the users again".to_owned(),
+            Obstacle::OtherSeeds => {
+                return first_load_failed(head, "a node that loads data of Redis must be its own only seed (cluster.seeds)");
+            }
+        })
+    }
+
+    /// Adds the way to the files to the error of a damaged store.
+    fn advise(&self, mut error: OpenError) -> OpenError {
+        if let OpenError::Damaged { what, .. } | OpenError::Foreign { what, .. } = &mut error
+            && let Some(head) = self.folder.existing().first()
+        {
+            let age = age(self.folder.changed_at(head));
+            *what += &format!(
+                ". To load {}, which was changed {age}, start once with KVORUM_START_FROM=files",
+                head.display()
+            );
+        }
+        error
+    }
+
+    fn inconsistent(&self, what: String) -> OpenError {
+        OpenError::Foreign { directory: self.folder.data_dir.clone(), what }
+    }
+
+    /// An equal record stays, because the disk may be full.
+    fn write(&self, record: &Record) -> Result<(), OpenError> {
+        let Folder { disk, data_dir, .. } = &self.folder;
+        if *record == Record::read(&**disk, data_dir) {
+            return Ok(());
+        }
+        self.folder.write_record(record).map_err(|error| OpenError::io(data_dir.join(record::NAME), error))
+    }
+}
+
+fn first_load_failed(head: &Path, reason: &str) -> OpenError {
+    OpenError::io(
+        head,
+        io::Error::other(format!(
+            "{reason}. Nothing is loaded: move the file away to start without its keys"
+        )),
+    )
+}
+
+fn age(at: Option<Timestamp>) -> String {
+    let Some(at) = at else { return "at an unknown time".to_owned() };
+    format!(
+        "{} ago",
+        humantime::format_duration(Duration::from_secs(SystemClock.wall().millis_since(at) / 1_000))
+    )
+}
