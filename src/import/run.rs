@@ -20,7 +20,7 @@ pub(crate) struct Servers {
     pub(super) source: Store,
     pub(super) target: Store,
     pub(super) is_cluster: bool,
-    pub(super) warnings: Vec<String>,
+    pub(super) warning: Option<String>,
 }
 
 impl Servers {
@@ -35,16 +35,13 @@ impl Servers {
             source.link.require(&cmd("READONLY"))?;
         }
         source.select(address.database.unwrap_or(0)).map_err(KeyError::into_fatal)?;
-        let mut warnings = Vec::from_iter((evicts(&ours) && !evicts(&theirs)).then(|| MAY_EVICT.to_owned()));
-        if !is_cluster && theirs.text("server_name") != "kvorum" {
-            warnings.extend(sources::standalone_warning(&mut target));
-        }
-        Ok(Servers { options, address, source, target, is_cluster, warnings })
+        let warning = (evicts(&ours) && !evicts(&theirs)).then(|| MAY_EVICT.to_owned());
+        Ok(Servers { options, address, source, target, is_cluster, warning })
     }
 
     /// Copies the keys once, and compares both sides.
     pub(crate) fn copy(self) -> Result<Report, Error> {
-        let Servers { options, address, mut source, target, is_cluster, warnings } = self;
+        let Servers { options, address, mut source, target, is_cluster, warning } = self;
         let mut report = if is_cluster && !options.shard {
             let primaries = sources::primaries(&mut source)?;
             let open = |(primary, _): &(String, String)| sources::open_primary(&options, &address, primary);
@@ -58,7 +55,7 @@ impl Servers {
         } else {
             copy_and_compare(Copy::new(&options, vec![source], target, address.database)?)?
         };
-        report.warnings.extend(warnings);
+        report.warnings.extend(warning);
         Ok(report)
     }
 }

@@ -80,7 +80,7 @@ pub(crate) fn follow(options: &Options, address: &Address, ending: &Ending) -> R
         load_script(&mut servers.target)?;
         Ok((Layout::read(&mut servers.target)?, servers))
     };
-    let (layout, Servers { options, address, source, target, is_cluster, warnings }) = loop {
+    let (layout, Servers { options, address, source, target, is_cluster, warning }) = loop {
         match connect() {
             // At the start, an unreachable server is more likely a wrong address than an outage.
             Err(failure) if !failure.is_unreachable() => notices.pause(failure)?,
@@ -101,7 +101,7 @@ pub(crate) fn follow(options: &Options, address: &Address, ending: &Ending) -> R
         }
     };
     let report = session.finish(&mut replica)?;
-    let warnings = session.notices.warnings.into_iter().chain(warnings).collect();
+    let warnings = session.notices.warnings.into_iter().chain(warning).collect();
     Ok(Report { copied: session.copied + report.copied, skipped: 0, warnings, ..report })
 }
 

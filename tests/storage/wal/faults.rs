@@ -3,7 +3,7 @@
 
 use std::sync::mpsc;
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use kvorum::disk::{Disk, Fault, Faulty, Operation};
 use kvorum::wal::{
@@ -137,17 +137,20 @@ fn what_is_admitted_never_exceeds_what_is_left() {
             }
         };
         let (tell, told) = mpsc::channel();
-        let (mut index, mut waits) = (0, 0);
+        let mut index = 0;
         let mut append = |urgency, payload: usize| {
             let bytes = append_bytes(1, payload);
+            let deadline = Instant::now() + Duration::from_secs(10);
             let grant = loop {
                 match wal.admit(bytes, urgency) {
                     Admission::Granted(grant) => break grant,
                     Admission::Refused => return false,
                     Admission::Later => thread::yield_now(),
                 }
-                waits += 1;
-                assert!(waits < 10_000, "{payload} {restarted}: it is never known whether there is room");
+                assert!(
+                    Instant::now() < deadline,
+                    "{payload} {restarted}: it is never known whether there is room"
+                );
             };
             let tell = tell.clone();
             let done = Box::new(move |result: Result<(), Error>| {
