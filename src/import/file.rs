@@ -33,7 +33,7 @@ pub(crate) fn from_file(options: &Options) -> Result<Report, Error> {
         })
     })?;
     if origin.is_standalone() {
-        warnings.extend(sources::standalone_warning(&mut target));
+        sources::advise_standalone(options, &mut target);
     }
     if options.only.is_some() && report.verified == 0 && report.omissions.is_empty() {
         report.omit("the file does not have the key, or its TTL has run out".to_owned());

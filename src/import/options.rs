@@ -49,7 +49,7 @@ pub(crate) enum Unit {
     BytesWithoutTotal,
 }
 
-/// An event of an import that follows its source.
+/// An event of a running import.
 #[derive(PartialEq, Eq)]
 pub(crate) enum Notice {
     Loading,

@@ -36,6 +36,9 @@ impl Servers {
         }
         source.select(address.database.unwrap_or(0)).map_err(KeyError::into_fatal)?;
         let warning = (evicts(&ours) && !evicts(&theirs)).then(|| MAY_EVICT.to_owned());
+        if !is_cluster && theirs.text("server_name") != "kvorum" {
+            sources::advise_standalone(&options, &mut target);
+        }
         Ok(Servers { options, address, source, target, is_cluster, warning })
     }
 

@@ -110,11 +110,13 @@ fn images(disk: &Faulty, point: u64) -> [Faulty; 2] {
 /// Goal: a first load, a later one, and one in place of a damaged store. Afterwards Redis may write another dump.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_load_survives_a_crash_at_any_point() {
+    // The gate tries every point.
+    let stride = if std::env::var("TEST_SERIES").is_ok_and(|series| series == "all") { 1 } else { 7 };
     let damaged = used().await;
     damaged.put(&Path::new(DATA_DIR).join("node.json"), b"{");
     for (before, choice) in [(Faulty::new(), None), (used().await, None), (damaged, Some(StartFrom::Files))] {
         put_dump(&before, 'b');
-        for point in 0.. {
+        for point in (0..).step_by(stride) {
             let disk = before.after_kill();
             disk.cut_off_at(disk.operations() + point);
             let is_done = served(&disk, choice).await.is_ok() && !disk.is_off();

@@ -69,11 +69,11 @@ pub(crate) const COMMANDS: Family = Family::new("server", &[
         .summary("Returns an empty list: Kvorum has no modules").control(Control::ModuleList),
     row("replconf", -1, "[CAPA capability] [RDB-ONLY flag]", "3.0.0", "admin noscript loading stale allow_busy")
         .summary("Prepares SYNC for redis-cli --rdb").control(Control::Replconf),
-    row("replicaof", 3, "NO ONE", "5.0.0", "admin noscript stale").summary("Has no effect: every node is a master").control(Control::Replicaof),
+    row("replicaof", 3, "<host port | NO ONE>", "5.0.0", "admin noscript stale").summary("Accepts only NO ONE: every node is a master").control(Control::Replicaof),
     row("role", 1, "", "2.8.12", "noscript loading stale fast dangerous")
         .summary("Returns the replication role, which is always master").control(Control::Role),
     row("save", 1, "", "1.0.0", "admin noscript").summary("Takes a snapshot of this node; redis-server writes its dump instead").control(Control::Save),
-    row("slaveof", 3, "NO ONE", "1.0.0", "admin noscript stale").summary("Has no effect: every node is a master").control(Control::Replicaof),
+    row("slaveof", 3, "<host port | NO ONE>", "1.0.0", "admin noscript stale").summary("Accepts only NO ONE: every node is a master").control(Control::Replicaof),
     row("slowlog", -2, "", "2.2.12", "").summary("Inspects the slow log").control(Control::Container),
     row("slowlog|get", -2, "[count]", "2.2.12", "admin loading stale random")
         .summary("Returns the latest slow log entries").routed("all_nodes", "").control(Control::SlowlogGet),

@@ -7,7 +7,7 @@ use super::link::{count, text};
 use super::store::{Info, Store};
 use crate::client::{Address, cmd};
 use crate::import::error::{Error, KeyError};
-use crate::import::options::Options;
+use crate::import::options::{Notice, Options};
 use crate::model::Database;
 
 /// The digits at the start of a node's `run_id` that name its cluster.
@@ -50,9 +50,12 @@ pub(crate) fn is_cluster_node(source: &Info) -> bool {
     source.number("cluster_enabled") == 1 && source.text("server_name") != "kvorum"
 }
 
-/// The warning for an import from a standalone server, if applications could take the target for a cluster.
-pub(crate) fn standalone_warning(target: &mut Store) -> Option<String> {
-    target.link.call(cmd("CLUSTER").arg("KEYSLOT").arg("")).is_ok().then(|| ANNOUNCES_CLUSTER.to_owned())
+/// Tells the user of a standalone source if applications could take the target for a cluster. This is not in the report, because
+/// scripts expect no warnings there after a whole import.
+pub(crate) fn advise_standalone(options: &Options, target: &mut Store) {
+    if target.link.call(cmd("CLUSTER").arg("KEYSLOT").arg("")).is_ok() {
+        (options.notify)(&Notice::Warning(ANNOUNCES_CLUSTER.to_owned()));
+    }
 }
 
 pub(crate) fn primaries(node: &mut Store) -> Result<Primaries, Error> {

@@ -4,6 +4,7 @@
 //! use the wrong database, or hear nothing. All of them set a new connection up again. They reconnect at once, so a command waits
 //! where that can help.
 
+use super::pipeline::is_retried;
 use super::state::Session;
 use crate::commands::{Control, Failure, Flags, Spec};
 use crate::service::{Code, Error};
@@ -34,10 +35,7 @@ impl Session {
 
     /// Keeps the later commands from running as if this one had succeeded.
     pub(crate) fn note_failure(&mut self, spec: &Spec, failure: &Failure) {
-        let is_caused_by_node = matches!(
-            failure.code,
-            Code::Unavailable | Code::NoLeader | Code::Overloaded | Code::UnknownOutcome
-        );
+        let is_caused_by_node = is_retried(failure.word()) || failure.code == Code::UnknownOutcome;
         self.is_closing |= is_caused_by_node && spec.flags.has(Flags::SETS_UP);
         self.watched.is_broken |= spec.control == Some(Control::Watch) && self.queue.is_none();
     }

@@ -54,7 +54,7 @@ fn a_failure_follows_its_key() {
          JSON.SET b,SUNIONSTORE union b,DEL b,JSON.SET replaced,SET replaced 1,JSON.SET moved,MOVE moved 3,SWAPDB 3 4,\
          SET far 1,MOVE far 20,SELECT 20,FLUSHDB";
     let report = import(&encode(&Vec::from_iter(lines.split(','))), &mut node, 1);
-    let document: serde_json::Value = serde_json::from_str(&report).unwrap();
+    let document: serde_json::Value = serde_json::from_str(report.lines().next().unwrap()).unwrap();
     let listed = document["not_copied"].as_array().unwrap().iter();
     let listed =
         Vec::from_iter(listed.map(|one| format!("{} {}", one["database"], one["key"].as_str().unwrap())));

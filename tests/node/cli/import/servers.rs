@@ -106,14 +106,14 @@ impl Servers {
 
 /// The counts of copied, already equal and verified keys in a JSON report.
 pub(super) fn counts(report: &str) -> [u64; 3] {
-    let report: Value = serde_json::from_str(report).unwrap();
+    let report: Value = serde_json::from_str(report.lines().next().unwrap()).unwrap();
     ["copied", "already_equal", "verified"].map(|name| report[name].as_u64().unwrap())
 }
 
 /// The reason for which a JSON report lists a key.
 #[track_caller]
 pub(super) fn reason(report: &str, key: &str) -> String {
-    let document: Value = serde_json::from_str(report).unwrap();
+    let document: Value = serde_json::from_str(report.lines().next().unwrap()).unwrap();
     let listed = document["not_copied"].as_array().unwrap().iter().find(|one| one["key"] == key);
     listed.unwrap_or_else(|| panic!("{key:.20} is not listed: {report:.2000}"))["reason"].to_string()
 }

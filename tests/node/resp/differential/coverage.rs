@@ -16,6 +16,7 @@ const EXEMPT: &[&str] = &[
     "DUMP",
     "RESTORE",
     "UNDO",
+    "WHY",
     "OBJECT FREQ",
     "OBJECT HELP",
     "PFDEBUG",
