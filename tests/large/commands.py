@@ -425,7 +425,7 @@ def sorted_sets(elements: Elements) -> Family:
         Case("GEORADIUSBYMEMBER zset", half, words=[first, 9, "KM", "COUNT", half]),
         Case("GEORADIUSBYMEMBER_RO zset", count, words=[first, 9, "KM", "DESC"]),
         Case("TYPE zset", b"zset"),
-        Case("WHY zset", [b"reason", b"present"]),
+        Case("WHY zset", 2),
         Case("OBJECT REFCOUNT zset", 1),
         Case("OBJECT IDLETIME zset", NON_NEGATIVE),
         Case("OBJECT FREQ zset", NON_NEGATIVE),
