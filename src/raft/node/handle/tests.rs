@@ -50,7 +50,11 @@ async fn failure_of(node: &Node) -> Failure {
     let failure = tokio::time::timeout(WAIT_LIMIT, node.failed()).await.expect("the failure is noticed");
     assert!(!node.status().ready);
     let caught = writing.await.expect("the write is answered");
-    assert!(matches!(caught, Err(WriteError::Unavailable | WriteError::UnknownOutcome)), "{caught:?}");
+    // The leadership ends with the core, a moment before the failure is known.
+    assert!(
+        matches!(caught, Err(WriteError::NoLeader | WriteError::Unavailable | WriteError::UnknownOutcome)),
+        "{caught:?}"
+    );
     let later = node.write(set(), Instant::now() + WAIT_LIMIT).await;
     assert_eq!(later, Err(WriteError::Unavailable), "after that nothing is taken");
     let read = Query::Get(Key::new("k").expect("a short key"));
