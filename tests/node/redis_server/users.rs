@@ -129,6 +129,7 @@ fn a_late_member_revives_no_user() {
     declare("off");
     servers[0].wait_until(|server| server.connect().call("ACL LOAD") == "OK");
     signal(&servers[2..], Signal::CONT);
-    servers[2].wait_until(|server| server.connect().call("GET k") == "v");
-    servers[0].connect().check(&[("AUTH leaked a", "-WRONGPASS")]);
+    // A login waits until the member has stored its users.
+    servers[2].wait_until(|server| server.connect().call("AUTH default any") == "OK");
+    servers[0].connect().check(&[("GET k", "v"), ("AUTH leaked a", "-WRONGPASS")]);
 }
