@@ -33,7 +33,7 @@ impl Limits {
     }
 
     /// Nine tenths of each limit.
-    pub(super) fn with_headroom(self) -> Limits {
+    pub(crate) fn with_headroom(self) -> Limits {
         let lower = |limit: u64| limit - limit / 10;
         Limits { max_bytes: lower(self.max_bytes), max_keys: lower(self.max_keys) }
     }

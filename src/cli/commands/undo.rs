@@ -17,7 +17,7 @@ use crate::cli::terminal::figures::{Unit, grouped, shown};
 use crate::cli::terminal::input;
 use crate::cli::terminal::output::{self, Table};
 use crate::cli::terminal::progress::Progress;
-use crate::import::undo::{Conflict, Fate, Limits, Options, Tally, Undo, Verdict};
+use crate::import::undo::{Conflict, Fate, Options, Space, Tally, Undo, Verdict};
 use crate::model::Database;
 use crate::raft::{Moment, Past, PastError};
 use crate::text::{UndoCommand, shell_quoted};
@@ -37,7 +37,12 @@ pub(crate) fn undo(arguments: &Arguments) -> Result<Exit, Failure> {
     let stats = get("/v1/stats")?;
     let shards = if stats["shards"]["count"].as_u64() > Some(1) { get("/v1/shards")? } else { Value::Null };
     let exit = match moment {
-        Some(moment) => bring_back(arguments, past, moment, &stats["store"])?,
+        Some(moment) => {
+            let live = &stats["store"];
+            let may_evict = arguments.evict && live["eviction"] != "noeviction";
+            let classes = if may_evict { get("/v1/eviction")?["classes"].take() } else { Value::Null };
+            bring_back(arguments, past, moment, live, space(live, &classes["normal"]))?
+        }
         None => list_flushes(&past, &stats["undo"])?,
     };
     name_other_shards(arguments, &shards)?;
@@ -68,7 +73,13 @@ fn list_flushes(past: &Past, reach: &Value) -> Result<Exit, Failure> {
     Table::new(["FLUSHED AT", "DATABASES", "UNDO WITH"]).rows(&rows.collect::<Vec<_>>())
 }
 
-fn bring_back(arguments: &Arguments, past: Past, moment: Moment, live: &Value) -> Result<Exit, Failure> {
+fn bring_back(
+    arguments: &Arguments,
+    past: Past,
+    moment: Moment,
+    live: &Value,
+    space: Space,
+) -> Result<Exit, Failure> {
     let mut flushes = past.flushes_after(moment).map_err(explain)?;
     // A merge doubles the jobs of a list that a rejected flush has left.
     if arguments.merge.is_some() {
@@ -81,7 +92,7 @@ fn bring_back(arguments: &Arguments, past: Past, moment: Moment, live: &Value) -
     }
 
     drop(past);
-    let options = options(arguments, live, flushes.into_iter().flat_map(|flush| flush.databases).collect());
+    let options = options(arguments, space, flushes.into_iter().flat_map(|flush| flush.databases).collect());
     let mut undo = Undo::new(rebuilt.store(), options)?;
     let mut tally = undo.preview(&mut meter("compare"))?;
     if tally.0.is_empty() {
@@ -100,11 +111,10 @@ fn bring_back(arguments: &Arguments, past: Past, moment: Moment, live: &Value) -
         ("limit".to_owned(), shown(&live["max_bytes"], Unit::BytesLimit)),
     ])?;
     print(&tally, "Plan", arguments, |fate| fate.writes() || fate.is_left())?;
-    warn_if_over_limit(&tally, arguments, live);
     if arguments.dry_run {
         return Ok(Exit::Done);
     }
-    if tally.0.keys().any(Fate::writes) {
+    if undo.has_writes() {
         let otherwise = "nothing has changed: add --yes to bring these keys back";
         if !arguments.yes && !input::confirmed("Bring these keys back?", otherwise)? {
             return Err(Failure::new(Exit::Negative, "nothing has changed"));
@@ -119,7 +129,19 @@ fn bring_back(arguments: &Arguments, past: Past, moment: Moment, live: &Value) -
     Ok(if tally.0.keys().any(Fate::is_left) { Exit::Negative } else { Exit::Done })
 }
 
-fn options(arguments: &Arguments, live: &Value, flushed: BTreeSet<Database>) -> Options {
+/// The space of the `live` store, once the `evictable` keys are gone.
+fn space(live: &Value, evictable: &Value) -> Space {
+    let number = |value: &Value| value.as_u64().unwrap_or(0);
+    let kept = |figure| number(&live[figure]).saturating_sub(number(&evictable[figure]));
+    Space {
+        max_bytes: number(&live["max_bytes"]),
+        max_keys: number(&live["max_keys"]),
+        bytes: kept("bytes"),
+        keys: kept("keys"),
+    }
+}
+
+fn options(arguments: &Arguments, space: Space, flushed: BTreeSet<Database>) -> Options {
     let database =
         |number: Option<u8>| number.map(|number| Database::new(number).expect("the parser has checked it"));
     Options {
@@ -135,10 +157,7 @@ fn options(arguments: &Arguments, live: &Value, flushed: BTreeSet<Database>) -> 
             None => Conflict::Keep,
         },
         evicts: arguments.evict,
-        limits: Limits {
-            on_bytes: live["max_bytes"].as_u64() > Some(0),
-            on_keys: live["max_keys"].as_u64() > Some(0),
-        },
+        space,
         flushed,
     }
 }
@@ -146,21 +165,6 @@ fn options(arguments: &Arguments, live: &Value, flushed: BTreeSet<Database>) -> 
 fn meter(step: &'static str) -> impl FnMut(u64, u64) {
     let mut progress = Progress::of_keys(step).or_lines();
     move |done, total| progress.at(done, total)
-}
-
-/// The plan ignores the store's limits, because the room changes while clients write.
-fn warn_if_over_limit(plan: &Tally, arguments: &Arguments, live: &Value) {
-    let written = || plan.0.iter().filter(|(fate, _)| fate.writes()).map(|(_, count)| count);
-    let exceeds = |figure: &str, added: u64| {
-        let limit = live[format!("max_{figure}")].as_u64().unwrap_or(0);
-        limit > 0 && added > limit.saturating_sub(live[figure].as_u64().unwrap_or(0))
-    };
-    let bytes = written().map(|count| count.bytes).sum();
-    let keys = written().map(|count| count.keys).sum();
-    if !arguments.evict && (exceeds("bytes", bytes) || exceeds("keys", keys)) {
-        let (_, advice) = describe(&Fate::NoRoom, arguments);
-        output::notice(&format!("warning: these keys may not all fit into the store{advice}"));
-    }
 }
 
 fn print(

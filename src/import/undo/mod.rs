@@ -16,12 +16,13 @@ mod old;
 mod room;
 mod run;
 mod socket;
+mod space;
 mod tally;
 mod writer;
 
 pub(crate) use old::Options;
-pub(crate) use room::Limits;
 pub(crate) use run::Undo;
+pub(crate) use space::Space;
 pub(crate) use tally::{Fate, Tally};
 
 pub(crate) use crate::commands::{Conflict, Verdict};

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use super::copies::is_copy;
-use super::room::Limits;
 use super::socket::{BATCH_KEYS, Mode};
+use super::space::Space;
 use crate::client::{Cmd, cmd};
 use crate::commands::{Conflict, Offer, glob};
 use crate::import::error::Error;
@@ -33,7 +33,7 @@ pub(crate) struct Options {
     pub(crate) into: Option<Database>,
     pub(crate) conflict: Conflict,
     pub(crate) evicts: bool,
-    pub(crate) limits: Limits,
+    pub(crate) space: Space,
     /// The databases that were flushed after the moment.
     pub(crate) flushed: BTreeSet<Database>,
 }

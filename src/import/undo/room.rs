@@ -8,6 +8,7 @@ use std::hash::BuildHasher;
 
 use super::copies::is_copy;
 use super::socket::{BATCH_KEYS, Mode, Scan, Socket, retry};
+use super::space::Space;
 use crate::client::{Value, cmd};
 use crate::commands::VictimRequest;
 use crate::import::error::Error;
@@ -29,13 +30,6 @@ const MAX_SAMPLES: usize = 8;
 const MIN_EXTRA: u64 = 16;
 const MAX_EXTRA: u64 = 16 << 10;
 
-/// The limits that the live store has.
-#[derive(Clone, Copy)]
-pub(crate) struct Limits {
-    pub(crate) on_bytes: bool,
-    pub(crate) on_keys: bool,
-}
-
 /// The room that writes lack.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) struct Need {
@@ -44,7 +38,7 @@ pub(super) struct Need {
 }
 
 pub(super) struct Room {
-    limits: Limits,
+    limits: Space,
     /// The hashes of the keys that are back, or about to return.
     spared: HashSet<u64>,
     /// The next victim is the last.
@@ -74,13 +68,13 @@ impl Need {
         Need { bytes: self.bytes.saturating_sub(victim.bytes), keys: self.keys.saturating_sub(1) }
     }
 
-    fn is_met(self, limits: Limits) -> bool {
-        (self.bytes == 0 || !limits.on_bytes) && (self.keys == 0 || !limits.on_keys)
+    fn is_met(self, limits: Space) -> bool {
+        (self.bytes == 0 || limits.max_bytes == 0) && (self.keys == 0 || limits.max_keys == 0)
     }
 }
 
 impl Room {
-    pub(super) fn new(limits: Limits) -> Room {
+    pub(super) fn new(limits: Space) -> Room {
         Room {
             limits,
             spared: HashSet::new(),

@@ -5,6 +5,7 @@ use super::jobs::Jobs;
 use super::old::{Old, Options};
 use super::room::Room;
 use super::socket::{Mode, Socket, retry};
+use super::space::Space;
 use super::tally::{Fate, Tally};
 use super::writer::Writer;
 use crate::client::cmd;
@@ -13,8 +14,16 @@ use crate::import::error::Error;
 use crate::import::server::layout::{Layout, from_hex};
 use crate::import::server::link::text;
 use crate::import::server::store::Info;
-use crate::model::{Database, EvictionRules, Slot};
-use crate::store::Store;
+use crate::model::{Class, Database, EvictionRules, Slot};
+use crate::store::{Store, UNDO_RECORD_COST};
+
+/// A key that the undo would write.
+struct Write {
+    slot: Slot,
+    verdict: Verdict,
+    /// Whether the value that it overwrites holds its room.
+    has_room: bool,
+}
 
 pub(crate) struct Undo<'a> {
     old: Old<'a>,
@@ -45,7 +54,7 @@ impl<'a> Undo<'a> {
         let rules = from_hex(info.text("eviction_rules"))
             .and_then(|bytes| EvictionRules::decode(&bytes))
             .unwrap_or_else(|| store.registry().eviction_rules().clone());
-        let room = options.evicts.then(|| Room::new(options.limits));
+        let room = options.evicts.then(|| Room::new(options.space));
         let old = Old { store, options, rules };
         Ok(Undo {
             plan: Plan { all: old.select()?, ..Plan::default() },
@@ -56,10 +65,13 @@ impl<'a> Undo<'a> {
         })
     }
 
-    /// Judges all keys without a write, and keeps those that would be written.
+    /// Judges all keys without a write, and keeps those that would be written. The result counts as written only the keys
+    /// that fit.
     pub(crate) fn preview(&mut self, progress: &mut dyn FnMut(u64, u64)) -> Result<Tally, Error> {
         let Undo { old, socket, room, plan: Plan { all, staged, queues }, .. } = self;
         let mut tally = Tally::default();
+        let mut space = old.options.space;
+        let mut writes = Vec::new();
         for batch in old.batches(all) {
             let commands = Vec::from_iter(batch.iter().map(|candidate| old.command(candidate, b"")));
             for (candidate, reply) in batch.iter().zip(retry(|| socket.call(batch[0].mode, &commands))?) {
@@ -67,21 +79,67 @@ impl<'a> Undo<'a> {
                 // Without a flush, the value that it overwrites holds its room. Copies of all would double the store.
                 let has_room = fate == Fate::Judged(Verdict::Overwritten)
                     && !old.options.flushed.contains(&candidate.key.database());
-                if has_room && candidate.turn().is_some() {
-                    queues.push(candidate.slot);
-                } else if fate.writes() {
-                    staged.push(candidate.slot);
-                }
                 if let Some(room) = room
                     && !matches!(fate, Fate::Judged(Verdict::Differs | Verdict::Expired))
                 {
                     room.spare(&candidate.key);
+                    if candidate.class == Class::Normal && (has_room || fate == Fate::Judged(Verdict::Equal))
+                    {
+                        space.hold(candidate.entry.cost(&candidate.key));
+                    }
                 }
-                tally.add(fate, &candidate.key, &candidate.entry);
+                match fate {
+                    Fate::Judged(verdict) if verdict.writes() => {
+                        let list =
+                            if has_room && candidate.turn().is_some() { &mut *queues } else { &mut *staged };
+                        list.push(candidate.slot);
+                        writes.push(Write { slot: candidate.slot, verdict, has_room });
+                    }
+                    _ => tally.add(fate, &candidate.key, &candidate.entry),
+                }
             }
-            progress(tally.keys(), all.len() as u64);
+            progress(tally.keys() + writes.len() as u64, all.len() as u64);
         }
+        self.predict(&writes, space, &mut tally);
         Ok(tally)
+    }
+
+    /// Adds the fates that writes will have in this space.
+    fn predict(&self, writes: &[Write], mut space: Space, tally: &mut Tally) {
+        let find = |slot: &Slot| self.old.candidate(*slot);
+        let mut missing = Vec::new();
+        let mut queues = Vec::new();
+        for write in writes {
+            let candidate = find(&write.slot);
+            let bytes = candidate.entry.cost(&candidate.key);
+            let record_bytes = if candidate.is_recorded { UNDO_RECORD_COST } else { 0 };
+            if !write.has_room && !space.take(bytes, record_bytes, candidate.mode.victims) {
+                missing.push(write.slot);
+                tally.add(Fate::NoRoom, &candidate.key, &candidate.entry);
+            } else if candidate.turn().is_some() {
+                queues.push(write);
+            } else {
+                tally.add(Fate::Judged(write.verdict), &candidate.key, &candidate.entry);
+            }
+        }
+        // Only the jobs that are missing hold a queue back.
+        let mut jobs = Jobs::new(missing.iter().map(find), std::iter::empty());
+        missing.iter().for_each(|slot| jobs.note_missing(&find(slot)));
+        queues.sort_by_cached_key(|write| find(&write.slot).turn());
+        for write in queues {
+            let queue = find(&write.slot);
+            let fate = if missing.is_empty() || jobs.admit(&queue) {
+                Fate::Judged(write.verdict)
+            } else {
+                Fate::HeldBack
+            };
+            tally.add(fate, &queue.key, &queue.entry);
+        }
+    }
+
+    /// Whether [`Undo::restore`] has a key to try.
+    pub(crate) fn has_writes(&self) -> bool {
+        !self.plan.staged.is_empty() || !self.plan.queues.is_empty()
     }
 
     /// Removes the temporary copies of an undo that was killed.
@@ -93,7 +151,7 @@ impl<'a> Undo<'a> {
     pub(crate) fn restore(self, tally: &mut Tally, progress: &mut dyn FnMut(u64, u64)) -> Result<(), Error> {
         let Undo { old, layout, socket, room, plan } = self;
         let mut writer = Writer { old: &old, layout, socket, room, copies: Default::default() };
-        tally.0.retain(|fate, _| !fate.writes());
+        tally.0.retain(|fate, _| !fate.writes() && !matches!(fate, Fate::NoRoom | Fate::HeldBack));
         let settled = tally.keys();
         let total = (plan.staged.len() + plan.queues.len()) as u64;
         match plan.run(&mut writer, tally, &mut |tally| progress(tally.keys() - settled, total)) {

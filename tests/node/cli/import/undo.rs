@@ -190,9 +190,15 @@ fn a_full_store_keeps_its_newer_keys() {
         link.number(&format!("EXISTS {}", words(1_000, |n| format!("{prefix}{n}"))))
     };
     let undo = last_flush(&workspace);
-    assert!(workspace.run(&format!("{undo} --dry-run"), 0).contains("may not all fit"));
-    assert!(!workspace.run(&format!("{undo} --dry-run --match job:*"), 0).contains("may not all fit"));
-    assert!(workspace.run(&format!("{undo} --yes"), 1).contains("no room"));
+    assert!(!workspace.run(&format!("{undo} --dry-run --match job:*"), 0).contains("no room"));
+    // The plan and the result have one line each.
+    let assert_planned = |printed: &str| {
+        for fate in ["restored: ", "no room: "] {
+            let lines = Vec::from_iter(printed.lines().filter(|line| line.starts_with(fate)));
+            assert!(lines.len() == 2 && lines[0] == lines[1], "{printed}");
+        }
+    };
+    assert_planned(&workspace.run(&format!("{undo} --yes"), 1));
     assert_eq!(["job:old", "job:new", "newer"].map(|prefix| count(&mut link, prefix)), [200, 50, 300]);
     assert_eq!(link.number("EXISTS cache999"), 1);
     let bytes = node.get("/v1/stats").json()["store"]["bytes"].as_u64().unwrap();
@@ -200,7 +206,7 @@ fn a_full_store_keeps_its_newer_keys() {
 
     // The old store was full, so the newer jobs leave no room for its coldest keys.
     let printed = workspace.run(&format!("{undo} --evict --yes"), 1);
-    assert!(printed.contains("no room") && !printed.contains("use --evict"), "{printed}");
+    assert!(printed.matches("no room").count() == 2 && !printed.contains("use --evict"), "{printed}");
     assert_eq!(link.number("EXISTS cache999"), 1);
     assert_eq!(["job:old", "job:new"].map(|prefix| count(&mut link, prefix)), [200, 50]);
     assert!(count(&mut link, "newer") < 300);
