@@ -1,62 +1,115 @@
-//! Measures the memory of a process in a container, for the node and for the budget of its clients.
+//! Follows the memory limit of the container and the memory in use, for the node and for the budget of its clients.
 
-use std::path::PathBuf;
 use std::sync::Arc;
 
 use tokio::time::{Duration, Instant, sleep, timeout};
 
+use super::setup::Setup;
 use crate::allocator;
-use crate::config::{anonymous_bytes, memory_stat_file, tmpfs_bytes};
+use crate::clock::ticks;
+use crate::config::{Anonymous, Container};
 use crate::disk::Real;
 use crate::raft::Node;
-use crate::service::Gate;
+use crate::service::{Gate, Pressure};
 use crate::sizing::{MemoryUse, Sizing};
 
 /// How often resident memory is measured while entries arrive, and otherwise.
 const BUSY_INTERVAL: Duration = Duration::from_millis(10);
 const IDLE_INTERVAL: Duration = Duration::from_millis(100);
 
+/// How often the limit and the other processes are read. The kernel sums up a group for each read.
+const GROUP_INTERVAL: Duration = Duration::from_secs(1);
+
 pub(super) struct MemorySampler {
     gate: Arc<Gate>,
     node: Node,
     sizing: Sizing,
-    /// The statistics of the control group, if the files count as memory.
-    stat_file: Option<PathBuf>,
+    configured_bytes: Option<u64>,
+    container: Option<Container>,
+    /// See [`MemoryUse::other_bytes`].
+    other_bytes: u64,
 }
 
 impl MemorySampler {
-    /// Applies the limit at once. `None` if there is none.
-    pub(super) fn start(gate: &Arc<Gate>, node: &Node, sizing: Sizing) -> Option<MemorySampler> {
-        sizing.container_bytes?;
-        gate.memory().fit(sizing.client_bytes());
-        gate.login_memory().fit(sizing.client_bytes());
-        let stat_file = memory_stat_file(&Real).filter(|_| sizing.is_on_tmpfs);
-        let sampler = MemorySampler { gate: Arc::clone(gate), node: node.clone(), sizing, stat_file };
+    /// Applies the limit at once.
+    pub(super) fn start(gate: &Arc<Gate>, node: &Node, setup: &Setup) -> MemorySampler {
+        let mut sampler = MemorySampler {
+            gate: Arc::clone(gate),
+            node: node.clone(),
+            sizing: setup.sizing(),
+            configured_bytes: setup.extras.memory_bytes,
+            container: None,
+            other_bytes: 0,
+        };
+        gate.fit_clients(sampler.sizing.client_bytes());
+        sampler.read_group();
         sampler.sample(Duration::ZERO);
-        Some(sampler)
+        sampler
     }
 
-    pub(super) async fn run(self, stopped: impl Future<Output = ()>) {
+    pub(super) async fn run(mut self, stopped: impl Future<Output = ()>) {
         let mut stopped = std::pin::pin!(stopped);
+        let mut seconds = ticks(GROUP_INTERVAL);
         loop {
             let start = Instant::now();
             tokio::select! {
                 () = &mut stopped => return,
-                entry = timeout(IDLE_INTERVAL, self.node.next_entry()) => if entry.is_ok() { sleep(BUSY_INTERVAL).await },
+                _ = seconds.tick() => self.read_group(),
+                entry = timeout(IDLE_INTERVAL, self.node.next_entry()), if self.container.is_some() => {
+                    if entry.is_ok() {
+                        sleep(BUSY_INTERVAL).await;
+                    }
+                }
             }
             self.sample(start.elapsed());
         }
     }
 
-    fn sample(&self, elapsed: Duration) {
-        let file_bytes = self.stat_file.as_ref().map_or(0, |file| tmpfs_bytes(&Real, file));
-        let mut resident_bytes = anonymous_bytes(&Real) + file_bytes;
-        if resident_bytes >= self.sizing.target_bytes() {
-            allocator::purge();
-            resident_bytes = anonymous_bytes(&Real) + file_bytes;
+    fn read_group(&mut self) {
+        self.container = Container::read(&Real, self.configured_bytes);
+        let limit_bytes = self.container.as_ref().map(|container| container.limit_bytes);
+        if limit_bytes != self.sizing.container_bytes {
+            tracing::info!(
+                limit_bytes,
+                old_bytes = self.sizing.container_bytes,
+                "the memory limit of the container has changed"
+            );
+            self.sizing.container_bytes = limit_bytes;
+            self.node.resize_container(limit_bytes);
+            self.gate.fit_clients(self.sizing.client_bytes());
+            self.gate.set_pressure(Pressure::None);
         }
-        self.node
-            .observe_memory(MemoryUse { resident_bytes, client_bytes: self.gate.client_bytes() }, elapsed);
-        self.gate.memory().set_pressure(resident_bytes >= self.sizing.pressure_bytes());
+        let Some(container) = &self.container else { return };
+        let group = container.used(&Real);
+        let other_files_bytes = if self.sizing.is_on_tmpfs { 0 } else { group.tmpfs_bytes };
+        self.other_bytes =
+            group.process_bytes.saturating_sub(Anonymous::read(&Real).resident_bytes) + other_files_bytes;
+    }
+
+    fn sample(&self, elapsed: Duration) {
+        let Some(container) = &self.container else { return };
+        let file_bytes = if self.sizing.is_on_tmpfs { container.used(&Real).tmpfs_bytes } else { 0 };
+        let measure = || MemoryUse {
+            resident_bytes: Anonymous::read(&Real).bytes() + file_bytes,
+            client_bytes: self.gate.client_bytes(),
+            other_bytes: self.other_bytes,
+        };
+        let mut used = measure();
+        if used.total_bytes() >= self.sizing.target_bytes() {
+            allocator::purge();
+            used = measure();
+        }
+        self.node.observe_memory(used, elapsed);
+        self.gate.set_pressure(self.pressure(used.total_bytes()));
+    }
+
+    fn pressure(&self, used_bytes: u64) -> Pressure {
+        if used_bytes >= self.sizing.throttle_bytes() || self.node.endangers_last_keys() {
+            Pressure::Severe
+        } else if used_bytes >= self.sizing.pressure_bytes() {
+            Pressure::High
+        } else {
+            Pressure::None
+        }
     }
 }

@@ -27,6 +27,8 @@ pub(super) struct Opened {
     pub(super) node: Node,
     /// Whether this is its first start.
     pub(super) is_new: bool,
+    /// Whether a first start begins with a backup, if there is one.
+    pub(super) may_restore: bool,
     /// With the data directory that is in use.
     pub(super) setup: Setup,
     pub(super) redis: Option<Arc<Process>>,
@@ -44,7 +46,8 @@ pub(super) async fn open(mut setup: Setup) -> Result<Opened, Error> {
     let Some(server) = setup.redis.clone() else {
         let is_new = is_first_start(&setup);
         let node = open_node(&setup, None).await?;
-        return Ok(Opened { node, is_new, setup, redis: None, _temporary: None });
+        let may_restore = setup.config.restore_from.is_some();
+        return Ok(Opened { node, is_new, may_restore, setup, redis: None, _temporary: None });
     };
     let deadline = Instant::now() + LOCK_TIMEOUT;
     let error = loop {
@@ -70,10 +73,11 @@ async fn open_redis(setup: &Setup, server: &RedisServer) -> Result<Opened, Error
     let before = start.clone();
     let prepared = blocking(setup, move |_| Ok(before.prepare()?)).await?;
     let is_new = start.is_first || prepared.seed.is_some();
+    let may_restore = setup.config.restore_from.is_some() && prepared.seed.is_none();
     let opened = open_node(setup, prepared.seed.clone()).await;
     let (node, saver) = blocking(setup, move |_| Ok(start.finish(prepared, opened)?)).await?;
     let redis = Some(Process::new(server.clone(), saver));
-    Ok(Opened { node, is_new, setup: setup.clone(), redis, _temporary: None })
+    Ok(Opened { node, is_new, may_restore, setup: setup.clone(), redis, _temporary: None })
 }
 
 fn start(setup @ Setup { config, extras, .. }: &Setup, server: &RedisServer) -> Start {

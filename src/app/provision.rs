@@ -11,18 +11,17 @@ use std::time::Duration;
 use tokio::time::sleep;
 
 use super::first_admin::FirstAdmin;
+use super::notes::Flags;
+use super::open::Opened;
+use super::retry::settle;
 use super::setup::Setup;
 use crate::boxed::spawn_blocking;
 use crate::config::read_users;
 use crate::disk::Real;
-use crate::model::{Assignment, Principal, RegistryChange};
-use crate::service::{Code, Consistency, Error, Gate, Kv};
+use crate::model::{Principal, RegistryChange};
+use crate::service::{Consistency, Error, Gate, Kv};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
-const RETRY_DELAY: Duration = Duration::from_millis(100);
-
-/// A conflict that outlasts so many retries is no race with another member.
-const MAX_CONFLICTS: usize = 2;
 
 /// The ACL rules of a user.
 type Rules = Vec<Vec<u8>>;
@@ -30,7 +29,7 @@ type Rules = Vec<Vec<u8>>;
 pub(super) struct Provision {
     admin: Option<FirstAdmin>,
     /// Present until the directives of `redis-server` are stored.
-    assignments: Option<Vec<Assignment>>,
+    flags: Option<Flags>,
     /// The settings of a new cluster. The cluster of a `redis-server` is older: it begins as a single server.
     seeds: Vec<RegistryChange>,
     users_dir: Option<PathBuf>,
@@ -42,12 +41,9 @@ pub(super) struct Provision {
 
 impl Provision {
     /// Makes logins and readiness wait for the work. Call this before the gate opens.
-    pub(super) fn new(
-        Setup { config, extras, redis }: &Setup,
-        gate: &Gate,
-        kv: &Kv,
-        is_new: bool,
-    ) -> Provision {
+    pub(super) fn new(opened: &Opened, gate: &Gate, kv: &Kv) -> Provision {
+        let Setup { config, extras, redis, .. } = &opened.setup;
+        let is_new = opened.is_new;
         let admin = FirstAdmin::configured(config, extras).filter(|_| !kv.door().has_users);
         if admin.is_some() {
             kv.await_admin();
@@ -56,10 +52,9 @@ impl Provision {
             kv.accounts.configure_users(redis.password.clone(), redis.users.clone());
         }
         gate.set_preparing(redis.is_some() || is_new && extras.users_dir.is_some());
-        let assignments = redis.as_ref().map(|redis| redis.assignments.clone());
         Provision {
             admin,
-            assignments,
+            flags: Flags::new(opened),
             seeds: if config.peer.listen.is_some() { extras.raft.registry.clone() } else { Vec::new() },
             users_dir: extras.users_dir.clone(),
             applied: BTreeMap::new(),
@@ -74,13 +69,13 @@ impl Provision {
             admin.create(kv).await;
         }
         let mut errors = BTreeSet::new();
-        if let Some(assignments) = &self.assignments {
+        if let Some(mut flags) = self.flags.take() {
             let user = settle(|| store_configured_users(kv)).await;
             kv.accounts.end_default_user_wait();
-            let settings = settle(|| kv.settings.configure(assignments)).await;
-            match user.and(settings).and(settle(|| self.seed(kv)).await) {
-                Ok(()) => self.assignments = None,
-                Err(error) => _ = errors.insert(error),
+            let settings = flags.apply(kv).await;
+            if let Err(error) = user.and(settings).and(settle(|| self.seed(kv)).await) {
+                errors.insert(error);
+                self.flags = Some(flags);
             }
         }
         if let Some(directory) = self.users_dir.clone() {
@@ -174,21 +169,4 @@ async fn declare_user(kv: &Kv, directory: &Path, name: &str, rules: &Rules) -> R
 async fn read_users_dir(directory: &Path) -> Result<BTreeMap<String, Result<Rules, String>>, String> {
     let directory = directory.to_owned();
     spawn_blocking(move || read_users(&Real, &directory)).await.unwrap_or_else(|panic| Err(panic.to_string()))
-}
-
-/// Repeats an idempotent step through elections, and through races with other members.
-async fn settle<T, F: Future<Output = Result<T, Error>>>(step: impl Fn() -> F) -> Result<T, String> {
-    let mut conflicts = 0;
-    loop {
-        let error = match step().await {
-            Ok(done) => return Ok(done),
-            Err(error) => error,
-        };
-        match error.code() {
-            Code::NoLeader | Code::Unavailable | Code::Overloaded | Code::UnknownOutcome => {}
-            Code::Conflict if conflicts < MAX_CONFLICTS => conflicts += 1,
-            _ => return Err(error.to_string()),
-        }
-        sleep(RETRY_DELAY).await;
-    }
 }

@@ -10,6 +10,7 @@ use tokio::time::Instant;
 use super::error::Error;
 use super::listeners::{Listening, administer, listen, listen_to_probes};
 use super::memory::MemorySampler;
+use super::notes::note_limit;
 use super::open::{Opened, is_first_start, open};
 use super::provision::Provision;
 use super::redis::announce_ready;
@@ -126,9 +127,7 @@ async fn run(loaded: Loaded, reread: Reread, setup: &Setup, raft: Handle) -> Res
     let _pid_file = write_pid_file(setup);
     // Before the gate opens, so that the first request can be traced.
     let exporter = export(config, &gate, node)?;
-    if let Some(sampler) = MemorySampler::start(&gate, node, setup.sizing()) {
-        tasks.spawn("memory", sampler.run(tasks.stopped()));
-    }
+    tasks.spawn("memory", MemorySampler::start(&gate, node, setup).run(tasks.stopped()));
     let user = kv.door().must_log_in.then_some(setup.extras.admin_name.as_str());
     gate.open(kv);
     gate.share_stats();
@@ -181,7 +180,7 @@ async fn assemble(gate: &Gate, opened: Opened) -> Result<Parts, Error> {
     let mut kv =
         Kv::with_options(node.clone(), config.service, Some(past), config.resp.quorum_timeout, config.watch);
     kv.redis = opened.redis.clone().map(|process| process as _);
-    let mut provision = Provision::new(setup, gate, &kv, opened.is_new);
+    let mut provision = Provision::new(&opened, gate, &kv);
     // The flags hold from the first command on. A member cannot wait here, because it must respond without a quorum.
     if setup.is_single_redis() && node.peer_addresses().len() == 1 {
         tokio::select! {
@@ -207,6 +206,7 @@ fn start_background_work(opened: &Opened, gate: &Arc<Gate>, tasks: &Tasks) {
     if let Some(redis) = opened.redis.clone() {
         tasks.spawn("save-points", redis.follow_save_points(tasks.stopped()));
     }
+    tasks.spawn("limit-note", note_limit(opened.node.clone(), opened.setup.clone(), tasks.stopped()));
     tasks.spawn("sampler", sample(Arc::clone(gate), config.history.sample, tasks.stopped()));
     if let Some(duties) = duties(config, gate, Arc::new(Real)) {
         tasks.spawn("kubernetes", duties.run(tasks.stopped()));

@@ -1,6 +1,12 @@
 //! [`Setup`]: the whole configuration of a start.
 
-use crate::config::{Config, Extras, Loaded, RedisServer, available_cores, fit_open_files, raise_open_files};
+use std::sync::Arc;
+
+use crate::config::{
+    Config, Extras, Listeners, Loaded, RedisServer, available_cores, fit_listeners, raise_open_files,
+};
+use crate::disk::Real;
+use crate::raft::Notes;
 use crate::sizing::{Load, Sizing};
 
 #[derive(Clone)]
@@ -9,6 +15,8 @@ pub(super) struct Setup {
     pub(super) extras: Extras,
     /// Present if the node runs as `redis-server`.
     pub(super) redis: Option<RedisServer>,
+    /// The limit of the store in the last run, if it has ever differed from the configured one.
+    pub(super) noted_max_bytes: Option<u64>,
 }
 
 impl Setup {
@@ -17,12 +25,17 @@ impl Setup {
             u64::from(!values.save_points().is_empty()) + u64::from(values.is_append_only())
         };
         let sizing = Sizing { redis_copies: redis.as_ref().map_or(0, copies), ..loaded.sizing() };
-        let mut config = fit_open_files(loaded.config.clone(), raise_open_files());
+        let mut extras = loaded.extras();
+        let listeners = Listeners {
+            has_http: redis.as_ref().is_none_or(|redis| redis.has_http),
+            has_resp: loaded.config.resp.listen.is_some() || extras.unix_socket.is_some(),
+        };
+        let mut config = fit_listeners(loaded.config.clone(), raise_open_files(), listeners);
         // The log opens before the node knows its data.
         config.wal.segment_bytes = sizing.disk_sizes(&Load::default()).segment_bytes;
-        let mut extras = loaded.extras();
         extras.raft.sizing = sizing;
-        Setup { config, extras, redis }
+        let noted_max_bytes = Notes::new(Arc::new(Real), &config.data_dir).max_bytes();
+        Setup { config, extras, redis, noted_max_bytes }
     }
 
     pub(super) fn sizing(&self) -> Sizing {
@@ -35,7 +48,9 @@ impl Setup {
         if self.is_single_redis() && self.config.threads.front.is_none_or(|threads| threads.get() == 1) {
             return 1;
         }
-        self.sizing().cores(available_cores(), self.config.seed.max_bytes)
+        // A single `redis-server` follows its flags.
+        let noted_bytes = self.noted_max_bytes.filter(|_| !self.is_single_redis());
+        self.sizing().cores(available_cores(), noted_bytes.unwrap_or(self.config.seed.max_bytes))
     }
 
     /// Whether the node stands in for one Redis process.

@@ -124,7 +124,7 @@ fn exists(path: &Path) -> bool {
 }
 
 /// Warns at the start about settings that have no effect or leave too little memory.
-fn report_limits(Setup { config, extras, redis }: &Setup, node: &Node) {
+fn report_limits(Setup { config, extras, redis, .. }: &Setup, node: &Node) {
     let store = node.store_status();
     if !store.is_initialized {
         // The node is joining a cluster, and has no settings yet.

@@ -11,6 +11,7 @@ use super::settings::{Invalid, invalid};
 use crate::bucket::{Location, Retention};
 use crate::net::ProxyProtocol;
 use crate::service::BackupSchedule;
+use crate::sizing::MIN_CONTAINER_BYTES;
 use crate::{raft, resp};
 
 /// Further settings, by layer.
@@ -24,6 +25,8 @@ pub(crate) struct Extras {
     pub(crate) admin_name: String,
     pub(crate) users_dir: Option<PathBuf>,
     pub(crate) backup: Option<BackupSchedule>,
+    /// The memory limit of the container, for a process that cannot see it.
+    pub(crate) memory_bytes: Option<u64>,
 }
 
 impl Extras {
@@ -44,6 +47,7 @@ impl Extras {
             admin_name: raw.auth.admin_name.clone(),
             users_dir: path(&raw.auth.users_dir),
             backup: schedule_of(&raw.backup)?,
+            memory_bytes: memory_of(raw.runtime.memory_bytes.0)?,
             resp: resp::Extras {
                 is_protected: false,
                 starts_with_login: false,
@@ -76,6 +80,18 @@ impl Extras {
                 },
             },
         })
+    }
+}
+
+/// A number without a unit is often meant as mebibytes, and would make the node reject every write.
+fn memory_of(bytes: u64) -> Result<Option<u64>, Invalid> {
+    match bytes {
+        0 => Ok(None),
+        MIN_CONTAINER_BYTES.. => Ok(Some(bytes)),
+        _ => Err(invalid(
+            "runtime.memory_bytes",
+            format!("expected 0, or at least {}MiB", MIN_CONTAINER_BYTES >> 20),
+        )),
     }
 }
 

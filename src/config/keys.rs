@@ -357,6 +357,11 @@ const AFTER_STORE: &[Key] = &[
         "0",
         "Threads for Raft, the WAL and the store; 0 uses half the CPU cores up to 2, or the clients' thread in a single `redis-server` with one such thread and in a standalone node on up to two cores",
     ),
+    key(
+        "runtime.memory_bytes",
+        "0",
+        "Memory limit of the container, where the node cannot see it; 0 uses that of the cgroup",
+    ),
     key("history.sample_s", "10", "Sampling interval of the node's stats history"),
     key(
         "history.slow_ms",

@@ -1,4 +1,4 @@
-//! How much memory this process may have: the limits of its control groups, version 1 and 2.
+//! How much memory this process may have, and how much its control group uses, in version 1 and 2.
 
 use std::path::{Path, PathBuf};
 
@@ -16,42 +16,111 @@ const MAX_BYTES: u64 = 64 << 10;
 /// Version 1 writes "no limit" as a number of about this size.
 const UNLIMITED_BYTES: u64 = 1 << 60;
 
+/// The memory limit of this process.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Container {
+    pub(crate) limit_bytes: u64,
+    /// The group that has the limit; `None` if it comes from the configuration.
+    group: Option<Group>,
+}
+
+/// The memory of a group that the kernel cannot reclaim.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct GroupUse {
+    /// That of all its processes, with the buffers of their sockets.
+    pub(crate) process_bytes: u64,
+    pub(crate) tmpfs_bytes: u64,
+}
+
+/// The directory of a control group.
+#[derive(Clone, Debug, PartialEq, Eq)]
+enum Group {
+    One(PathBuf),
+    Two(PathBuf),
+}
+
+impl Container {
+    /// The lowest of the limits of the control groups and the configured one.
+    pub(crate) fn read(disk: &dyn Disk, configured_bytes: Option<u64>) -> Option<Container> {
+        let groups = groups(disk);
+        // Of equal limits the first wins, and the outermost group has the most processes.
+        let visible = groups.iter().rev().filter_map(|group| Some((group.limit_bytes(disk)?, Some(group))));
+        let inherited =
+            groups.iter().find_map(|group| Some((group.inherited_limit_bytes(disk)?, Some(group))));
+        let limits = visible.chain(inherited).chain(configured_bytes.map(|bytes| (bytes, None)));
+        let (limit_bytes, group) =
+            limits.filter(|(bytes, _)| *bytes < UNLIMITED_BYTES).min_by_key(|(bytes, _)| *bytes)?;
+        Some(Container { limit_bytes, group: group.cloned() })
+    }
+
+    /// The use of the group. A configured limit covers no other process, because its group is hidden.
+    pub(crate) fn used(&self, disk: &dyn Disk) -> GroupUse {
+        let used = match &self.group {
+            Some(group) => group.used(disk),
+            None => groups(disk)
+                .iter()
+                .find_map(|own| own.used(disk))
+                .map(|used| GroupUse { process_bytes: 0, ..used }),
+        };
+        used.unwrap_or_default()
+    }
+}
+
+impl Group {
+    fn limit_bytes(&self, disk: &dyn Disk) -> Option<u64> {
+        let files: &[&str] = match self {
+            Group::One(_) => &["memory.limit_in_bytes"],
+            // Above the second, the kernel throttles the process.
+            Group::Two(_) => &["memory.max", "memory.high"],
+        };
+        let limits = files.iter().filter_map(|file| self.read(disk, file)?.trim().parse().ok());
+        limits.filter(|limit| *limit < UNLIMITED_BYTES).min()
+    }
+
+    /// Version 1 shows the limit of the parents even to a container that cannot see them.
+    fn inherited_limit_bytes(&self, disk: &dyn Disk) -> Option<u64> {
+        match self {
+            Group::One(_) => field(&self.read(disk, "memory.stat")?, "hierarchical_memory_limit"),
+            Group::Two(_) => None,
+        }
+    }
+
+    fn used(&self, disk: &dyn Disk) -> Option<GroupUse> {
+        let stat = self.read(disk, "memory.stat")?;
+        let bytes = |name| field(&stat, name).unwrap_or(0);
+        Some(match self {
+            Group::One(_) => {
+                GroupUse { process_bytes: bytes("total_rss"), tmpfs_bytes: bytes("total_shmem") }
+            }
+            Group::Two(_) => {
+                GroupUse { process_bytes: bytes("anon") + bytes("sock"), tmpfs_bytes: bytes("shmem") }
+            }
+        })
+    }
+
+    fn read(&self, disk: &dyn Disk, file: &str) -> Option<String> {
+        let (Group::One(directory) | Group::Two(directory)) = self;
+        text(disk, &directory.join(file))
+    }
+}
+
 /// The lowest memory limit that a control group sets to this process, in bytes; `None` if there is none.
 pub fn limit_bytes(disk: &dyn Disk) -> Option<u64> {
-    let membership = text(disk, Path::new(MEMBERSHIP))?;
-    files(&membership).iter().filter_map(|file| parse(&text(disk, file)?)).min()
+    Container::read(disk, None).map(|container| container.limit_bytes)
 }
 
 /// The memory that this process can take while a tenth of each limit, and of the machine, stays free for the others.
 pub(crate) fn spare_bytes(disk: &dyn Disk) -> u64 {
-    let of_group = |file: &PathBuf| {
-        let limit = parse(&text(disk, file)?)?;
-        let stat = text(disk, &file.with_file_name("memory.stat"))?;
-        let used = field(&stat, "anon").or_else(|| field(&stat, "total_rss"))? + shared_bytes(&stat);
-        Some(limit.saturating_sub(used + limit / 10))
+    let of_group = |group: &Group| {
+        let limit = group.limit_bytes(disk)?;
+        let used = group.used(disk)?;
+        Some(limit.saturating_sub(used.process_bytes + used.tmpfs_bytes + limit / 10))
     };
     let of_machine = || {
         let info = text(disk, Path::new("/proc/meminfo"))?;
         Some(field(&info, "MemAvailable:")?.saturating_sub(field(&info, "MemTotal:")? / 10) << 10)
     };
-    let groups = files(&text(disk, Path::new(MEMBERSHIP)).unwrap_or_default());
-    groups.iter().filter_map(of_group).chain(of_machine()).min().unwrap_or(u64::MAX)
-}
-
-/// The file with the statistics of the control group that has the lowest limit.
-pub(crate) fn stat_file(disk: &dyn Disk) -> Option<PathBuf> {
-    let files = files(&text(disk, Path::new(MEMBERSHIP))?).into_iter();
-    let (_, file) = files.filter_map(|file| Some((parse(&text(disk, &file)?)?, file))).min()?;
-    Some(file.with_file_name("memory.stat"))
-}
-
-/// The files of a control group on any tmpfs.
-pub(crate) fn tmpfs_bytes(disk: &dyn Disk, stat_file: &Path) -> u64 {
-    text(disk, stat_file).map_or(0, |stat| shared_bytes(&stat))
-}
-
-fn shared_bytes(stat: &str) -> u64 {
-    field(stat, "total_shmem").or_else(|| field(stat, "shmem")).unwrap_or(0)
+    groups(disk).iter().filter_map(of_group).chain(of_machine()).min().unwrap_or(u64::MAX)
 }
 
 /// The number after the word `name`.
@@ -64,54 +133,76 @@ pub(super) fn text(disk: &dyn Disk, path: &Path) -> Option<String> {
     String::from_utf8(disk.read_to_end(path, MAX_BYTES).ok()?).ok()
 }
 
-/// The files that may hold a limit: of the process's group and of every group above it. In a container the path is
-/// often that of the host and not there; then the root is the container's own group.
-fn files(membership: &str) -> Vec<PathBuf> {
-    let mut files = Vec::new();
-    for line in membership.lines() {
+/// The group of this process, and every group above it. In a container the path is often that of the host and not there;
+/// then the root is the container's own group.
+fn groups(disk: &dyn Disk) -> Vec<Group> {
+    let mut groups = Vec::new();
+    for line in text(disk, Path::new(MEMBERSHIP)).unwrap_or_default().lines() {
         let mut parts = line.splitn(3, ':').skip(1);
         let (Some(controllers), Some(group)) = (parts.next(), parts.next()) else { continue };
-        let (root, name) = match controllers {
-            "" => (PathBuf::from(ROOT), "memory.max"),
-            _ if controllers.split(',').any(|controller| controller == "memory") => {
-                (Path::new(ROOT).join("memory"), "memory.limit_in_bytes")
-            }
-            _ => continue,
-        };
-        let group = Path::new(group.trim_start_matches('/'));
-        files.extend(group.ancestors().map(|group| root.join(group).join(name)));
+        let paths = Path::new(group.trim_start_matches('/')).ancestors();
+        if controllers.is_empty() {
+            groups.extend(paths.map(|path| Group::Two(Path::new(ROOT).join(path))));
+        } else if controllers.split(',').any(|controller| controller == "memory") {
+            groups.extend(paths.map(|path| Group::One(Path::new(ROOT).join("memory").join(path))));
+        }
     }
-    files
-}
-
-fn parse(limit: &str) -> Option<u64> {
-    limit.trim().parse().ok().filter(|limit| *limit < UNLIMITED_BYTES)
+    groups
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::disk::{Faulty, replace};
+
+    /// A process in the groups `memory/docker/x` of version 1 and `user.slice` of version 2.
+    fn machine(files: &[(&str, &str)]) -> Faulty {
+        let disk = Faulty::new();
+        let membership = (MEMBERSHIP, "5:cpu,cpuacct:/a\n4:memory:/docker/x\n0::/user.slice\n");
+        for (name, content) in files.iter().chain([&membership]) {
+            let path = Path::new(ROOT).join(name);
+            let directory = path.parent().unwrap();
+            disk.create_dir_all(directory).unwrap();
+            replace(&disk, directory, path.file_name().unwrap().to_str().unwrap(), content.as_bytes())
+                .unwrap();
+        }
+        disk
+    }
 
     #[test]
-    fn groups_of_both_versions_are_found_up_to_the_root() {
-        let membership = "5:cpu,cpuacct:/a\n4:memory:/docker/x\n0::/user.slice\n";
-        let files: Vec<_> = files(membership).into_iter().map(|file| file.display().to_string()).collect();
-        assert_eq!(
-            files,
-            [
-                "/sys/fs/cgroup/memory/docker/x/memory.limit_in_bytes",
-                "/sys/fs/cgroup/memory/docker/memory.limit_in_bytes",
-                "/sys/fs/cgroup/memory/memory.limit_in_bytes",
-                "/sys/fs/cgroup/user.slice/memory.max",
-                "/sys/fs/cgroup/memory.max",
-            ]
-        );
+    fn limits_of_both_versions_are_found_up_to_the_root() {
+        for file in [
+            ("memory/docker/x/memory.limit_in_bytes", "7\n"),
+            ("memory/docker/memory.limit_in_bytes", "7\n"),
+            ("memory/memory.limit_in_bytes", "7\n"),
+            ("memory/memory.stat", "rss 1\nhierarchical_memory_limit 7\n"),
+            ("user.slice/memory.max", "7\n"),
+            ("user.slice/memory.high", "7\n"),
+            ("memory.max", "7\n"),
+        ] {
+            assert_eq!(limit_bytes(&machine(&[("memory.high", "9\n"), file])), Some(7), "{file:?}");
+        }
     }
 
     #[test]
     fn no_limit_is_none() {
-        assert_eq!(parse("max\n"), None);
-        assert_eq!(parse("9223372036854771712\n"), None);
-        assert_eq!(parse("1073741824\n"), Some(1 << 30));
+        let files = [("memory.max", "max\n"), ("memory/memory.limit_in_bytes", "9223372036854771712\n")];
+        assert_eq!(limit_bytes(&machine(&files)), None);
+    }
+
+    #[test]
+    fn the_lowest_limit_decides_whose_memory_counts() {
+        let disk = machine(&[
+            ("memory.max", "100\n"),
+            ("memory.stat", "anon 50\nsock 5\nshmem 3\n"),
+            ("user.slice/memory.stat", "anon 20\nshmem 2\n"),
+        ]);
+        for (configured, limit, process_bytes, tmpfs_bytes) in [(200, 100, 55, 3), (60, 60, 0, 2)] {
+            let container = Container::read(&disk, Some(configured)).unwrap();
+            assert_eq!(
+                (container.limit_bytes, container.used(&disk)),
+                (limit, GroupUse { process_bytes, tmpfs_bytes })
+            );
+        }
     }
 }

@@ -33,7 +33,8 @@ pub(crate) use extras::Extras;
 pub use keys::{KEYS, Key};
 pub use load::{Loaded, Setting, Sources, load};
 pub use memory::limit_bytes as memory_limit_bytes;
-pub(crate) use memory::{spare_bytes as spare_memory_bytes, stat_file as memory_stat_file, tmpfs_bytes};
+pub(crate) use memory::{Container, spare_bytes as spare_memory_bytes};
+pub(crate) use open_files::{Listeners, fit_listeners};
 pub use open_files::{fit as fit_open_files, raise as raise_open_files};
 pub use origin::Origin;
 pub(crate) use redis::{
@@ -44,5 +45,5 @@ pub use settings::{Config, FirstAdmin};
 pub use size::Size;
 pub(crate) use sizing::{available_cores, place_sizing, sized_values};
 pub use threads::Threads;
-pub(crate) use usage::anonymous_bytes;
+pub(crate) use usage::Anonymous;
 pub use usage::usage;

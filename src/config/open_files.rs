@@ -23,24 +23,41 @@ pub fn raise() -> Option<u64> {
     getrlimit(Resource::Nofile).current
 }
 
+/// The front-ends that a node starts.
+#[derive(Clone, Copy)]
+pub(crate) struct Listeners {
+    pub(crate) has_http: bool,
+    pub(crate) has_resp: bool,
+}
+
 /// Limits connections, so that the log has files left: a log that cannot open its next segment stops the node.
-pub fn fit(mut config: Config, files: Option<u64>) -> Config {
-    let spare = files.map(|files| {
-        let files = usize::try_from(files).unwrap_or(usize::MAX);
-        // If there are very few files, connections get half of them.
-        files - OWN_FILES.min(files / 2)
-    });
-    if let Some(spare) = spare.filter(|spare| *spare < config.resp.max_connections) {
-        config.resp.max_connections = spare;
-    }
-    if let Some(spare) = spare.filter(|spare| *spare < config.http.max_connections) {
-        tracing::warn!(
-            max_connections = spare,
-            wanted = config.http.max_connections,
-            files,
-            "the open file limit allows fewer connections than http.max_connections"
-        );
-        config.http.max_connections = spare;
+pub fn fit(config: Config, files: Option<u64>) -> Config {
+    let listeners = Listeners { has_http: true, has_resp: config.resp.listen.is_some() };
+    fit_listeners(config, files, listeners)
+}
+
+/// As [`fit`]. Each front-end gets half of the spare files, and all that the other does not want.
+pub(crate) fn fit_listeners(mut config: Config, files: Option<u64>, listeners: Listeners) -> Config {
+    let Some(files) = files.map(|files| usize::try_from(files).unwrap_or(usize::MAX)) else { return config };
+    // If there are very few files, connections get half of them.
+    let spare = files - OWN_FILES.min(files / 2);
+    let wanted_by_http = if listeners.has_http { config.http.max_connections } else { 0 };
+    let wanted_by_resp = if listeners.has_resp { config.resp.max_connections } else { 0 };
+    let http = wanted_by_http.min(spare - wanted_by_resp.min(spare / 2));
+    let resp = wanted_by_resp.min(spare - http);
+    for (setting, limit, wanted, max_connections) in [
+        ("http.max_connections", &mut config.http.max_connections, wanted_by_http, http),
+        ("resp.max_connections", &mut config.resp.max_connections, wanted_by_resp, resp),
+    ] {
+        if max_connections < wanted {
+            tracing::warn!(
+                max_connections,
+                wanted,
+                files,
+                "the open file limit allows fewer connections than {setting}"
+            );
+            *limit = max_connections;
+        }
     }
     config
 }

@@ -202,6 +202,7 @@ pub(super) struct Runtime {
     pub(super) front_threads: u64,
     #[serde(deserialize_with = "whole")]
     pub(super) raft_threads: u64,
+    pub(super) memory_bytes: Size,
 }
 
 #[derive(Debug, Deserialize)]

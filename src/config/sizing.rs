@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use super::load::Loaded;
-use super::memory::limit_bytes;
+use super::memory::Container;
 use super::origin::Origin;
 use super::settings::Config;
 use crate::disk::{Disk, Real, is_tmpfs};
@@ -23,10 +23,12 @@ impl Loaded {
             side_buffer_bytes: self.if_set("snapshot.side_buffer_bytes", snapshot.side_buffer_bytes),
             feed_bytes: self.if_set("watch.buffer_bytes", watch.buffer_bytes),
         };
+        let extras = self.extras();
         let sizing = Sizing {
-            container_bytes: limit_bytes(&Real),
+            container_bytes: Container::read(&Real, extras.memory_bytes)
+                .map(|container| container.limit_bytes),
             has_peers: peer.listen.is_some(),
-            has_undo_window: !self.extras().raft.undo_window.span.is_zero(),
+            has_undo_window: !extras.raft.undo_window.span.is_zero(),
             configured,
             ..Sizing::default()
         };

@@ -27,10 +27,29 @@ pub fn usage(disk: &dyn Disk) -> Usage {
     }
 }
 
-/// The resident memory that the kernel cannot reclaim: all but mapped files. Zero without `/proc`.
-pub(crate) fn anonymous_bytes(disk: &dyn Disk) -> u64 {
-    let status = text(disk, Path::new("/proc/self/status")).unwrap_or_default();
-    bytes(&status, "RssAnon:").or_else(|| bytes(&status, "VmRSS:")).unwrap_or(0)
+/// The memory of this process that is no mapped file. Zero without `/proc`.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Anonymous {
+    pub(crate) resident_bytes: u64,
+    pub(crate) swapped_bytes: u64,
+}
+
+impl Anonymous {
+    pub(crate) fn read(disk: &dyn Disk) -> Anonymous {
+        Anonymous::parse(&text(disk, Path::new("/proc/self/status")).unwrap_or_default())
+    }
+
+    fn parse(status: &str) -> Anonymous {
+        Anonymous {
+            resident_bytes: bytes(status, "RssAnon:").or_else(|| bytes(status, "VmRSS:")).unwrap_or(0),
+            swapped_bytes: bytes(status, "VmSwap:").unwrap_or(0),
+        }
+    }
+
+    /// Swapped values are no free memory, so they count too.
+    pub(crate) fn bytes(self) -> u64 {
+        self.resident_bytes + self.swapped_bytes
+    }
 }
 
 /// A size in `/proc/self/status`.
@@ -55,5 +74,6 @@ mod tests {
         assert_eq!(kernel_time(stat), Some(Duration::from_millis(310)));
         let status = "Name:\tkvorum\nVmHWM:\t    2048 kB\nVmRSS:\t    1024 kB\n";
         assert_eq!((bytes(status, "VmRSS:"), bytes(status, "VmHWM:")), (Some(1 << 20), Some(2 << 20)));
+        assert_eq!(Anonymous::parse("VmRSS:\t9 kB\nRssAnon:\t3 kB\nVmSwap:\t2 kB\n").bytes(), 5 << 10);
     }
 }

@@ -40,6 +40,22 @@ pub(crate) enum Victims {
     Spare = 3,
 }
 
+/// The sizes at which containers hold a store below its limit.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Ceiling {
+    /// Above this, normal keys go.
+    pub(crate) normal_bytes: u64,
+    /// Above this, `last` keys go too, once no normal key can. It is not lower than the other.
+    pub(crate) last_bytes: u64,
+}
+
+impl Ceiling {
+    /// Whether `last` keys make space for a write. Otherwise a store without normal keys rejects it.
+    pub(crate) fn lets_last_keys_go(self) -> bool {
+        self.last_bytes == self.normal_bytes
+    }
+}
+
 /// The keys of a rule.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum RuleTarget {

@@ -77,6 +77,8 @@ impl Level {
     pub(crate) const CEILING: Level = Level(7);
     /// Adds the setting `announce-cluster`.
     pub(crate) const ANNOUNCE: Level = Level(8);
+    /// Adds the eviction for a container that spares `last` keys.
+    pub(crate) const LAST_RESORT: Level = Level(8);
     /// This binary's highest level.
     pub const LATEST: Level = Level::ANNOUNCE;
 

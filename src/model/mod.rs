@@ -45,7 +45,7 @@ pub use account::{
     User, UserId, UserName,
 };
 pub(crate) use account::{AllKeys, Channels, Restrictions};
-pub(crate) use classes::{Class, EvictionRules, RuleTarget, Victims};
+pub(crate) use classes::{Ceiling, Class, EvictionRules, RuleTarget, Victims};
 pub use codec::AccountRecord;
 pub use command::{Check, Command, Condition, Expiry, Mode, Transaction, TransactionTooLarge};
 pub(crate) use database::{Database, InvalidDatabase, Kind, Swap};

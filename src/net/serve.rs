@@ -22,6 +22,9 @@ const BACK_OFF: (Duration, Duration) = (Duration::from_millis(5), Duration::from
 /// How often a connection without a place checks whether one can be freed.
 const FREE_PLACE_INTERVAL: Duration = Duration::from_millis(100);
 
+/// Maximum connections that are being turned away. Each takes a file descriptor beyond the limit of its listener.
+const MAX_FAREWELLS: usize = 8;
+
 /// The limits of a listener.
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
@@ -130,6 +133,7 @@ async fn accept_all<L: Listener, P: Protocol>(
     tracker: &TaskTracker,
 ) {
     let places = Arc::new(Semaphore::new(limits.connections));
+    let farewells = Arc::new(Semaphore::new(MAX_FAREWELLS));
     'accept: loop {
         let opening = accept(&listener).await;
         let place = loop {
@@ -138,7 +142,11 @@ async fn accept_all<L: Listener, P: Protocol>(
             }
             if let Some(farewell) = limits.farewell {
                 protocol.turned_away();
-                tracker.spawn(boxed(timeout(BACK_OFF.1, turn_away(opening, farewell))));
+                let turn = Arc::clone(&farewells).acquire_owned().await;
+                tracker.spawn(boxed(async move {
+                    _ = timeout(BACK_OFF.1, turn_away(opening, farewell)).await;
+                    drop(turn);
+                }));
                 continue 'accept;
             }
             if watches.make_room() {

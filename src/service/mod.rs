@@ -75,7 +75,7 @@ pub(crate) use keys::{CollectionEntry, Content, Search};
 pub use keys::{Step, StepDone, Tally};
 pub use kv::{Kv, MoveStep, Reshard};
 pub use logins::AccountsConfig;
-pub(crate) use memory::{FREE_BYTES, FREE_STREAM_BYTES, Part, Share};
+pub(crate) use memory::{FREE_BYTES, FREE_STREAM_BYTES, Part, Pressure, Share};
 pub use memory::{MemoryBudget, Reservation};
 pub(crate) use moves::{AddOptions, Admission, MoveView, ShardView, ShardsView};
 pub(crate) use pubsub::{Listener, Mailbox, PubSubStats, Push, PushKind};

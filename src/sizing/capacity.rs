@@ -7,6 +7,8 @@
 //!
 //! So a store does not grow into memory that the node needs now and then, and a short peak evicts nothing. The backed
 //! bytes fall only as far as the resident memory does. So evictions that free no memory cause no further ones.
+//!
+//! The recent low of the other processes in the control group then lowers the capacity, but never below its floor.
 
 use std::time::Duration;
 
@@ -21,9 +23,30 @@ const MAX_OVERHEAD_FACTOR: u64 = 3;
 /// A sample of the memory that the kernel cannot reclaim.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct MemoryUse {
+    /// That of this process, with its swap and its files on a tmpfs.
     pub(crate) resident_bytes: u64,
-    /// The part of that in the buffers of clients.
+    /// The part of that which clients hold.
     pub(crate) client_bytes: u64,
+    /// The rest of the control group: other processes, and the buffers of sockets.
+    pub(crate) other_bytes: u64,
+}
+
+impl MemoryUse {
+    pub(crate) fn total_bytes(&self) -> u64 {
+        self.resident_bytes + self.other_bytes
+    }
+}
+
+/// The accounted bytes that fit into a container.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Estimate {
+    pub(crate) bytes: u64,
+    /// The same if the node were alone in it.
+    pub(crate) sole_bytes: u64,
+}
+
+impl Estimate {
+    pub(crate) const UNBOUNDED: Estimate = Estimate { bytes: u64::MAX, sole_bytes: u64::MAX };
 }
 
 #[derive(Default)]
@@ -33,6 +56,8 @@ pub(crate) struct Capacity {
     estimate: Option<u64>,
     /// By how much the recent low is above the target.
     excess: u64,
+    /// The memory of clients in the last sample.
+    client_bytes: u64,
     last: Window,
     present: Window,
 }
@@ -44,6 +69,7 @@ struct Window {
     low: u64,
     peak: u64,
     client_peak: u64,
+    other_low: u64,
 }
 
 impl Capacity {
@@ -54,11 +80,17 @@ impl Capacity {
         used: MemoryUse,
         store_bytes: u64,
         elapsed: Duration,
-    ) -> u64 {
-        // The pages of a client stay resident for a while after it has freed them.
+    ) -> Estimate {
+        self.present.other_low = self.present.other_low.min(used.other_bytes);
+        // The pages of a client stay resident for a while after it has freed them. They evict nothing, but the store must
+        // not count on them either: they may be gone already.
         self.present.client_peak = self.present.client_peak.max(used.client_bytes);
-        let own = used.resident_bytes.saturating_sub(self.present.client_peak.max(self.last.client_peak));
-        self.present.low = self.present.low.min(own);
+        let low = used.resident_bytes.saturating_sub(self.present.client_peak.max(self.last.client_peak));
+        // Freeing takes a moment.
+        let client_bytes =
+            std::mem::replace(&mut self.client_bytes, used.client_bytes).max(used.client_bytes);
+        let own = used.resident_bytes.saturating_sub(client_bytes);
+        self.present.low = self.present.low.min(low);
         self.present.peak = self.present.peak.max(own);
         self.present.age += elapsed;
         if self.present.age >= WINDOW {
@@ -66,16 +98,19 @@ impl Capacity {
             let fall = self.last.peak.min(sizing.target_bytes()).saturating_sub(self.present.peak);
             self.backed_bytes = self.backed_bytes.saturating_sub(fall);
             self.last = self.present;
-            self.present = Window { low: own, peak: own, ..Window::default() };
+            self.present = Window { low, peak: own, other_low: used.other_bytes, ..Window::default() };
         }
         let excess = self.present.low.min(self.last.low).saturating_sub(sizing.target_bytes());
         self.backed_bytes = self.backed_bytes.saturating_sub(self.excess.saturating_sub(excess));
         self.excess = excess;
         // Writes in flight take the store past the estimate, which must not follow them.
         self.backed_bytes = self.backed_bytes.max(store_bytes.min(self.estimate.unwrap_or(u64::MAX)));
-        let room = sizing.target_bytes().saturating_sub(self.present.peak.max(self.last.peak));
+        let peak = self.present.peak.max(self.last.peak);
         let floor = (sizing.store_room_bytes() / MAX_OVERHEAD_FACTOR).max(MIB);
-        *self.estimate.insert((self.backed_bytes + room).saturating_sub(excess).max(floor))
+        let room = sizing.target_bytes().saturating_sub(peak);
+        let sole_bytes = *self.estimate.insert((self.backed_bytes + room).saturating_sub(excess).max(floor));
+        let other_bytes = self.present.other_low.min(self.last.other_low);
+        Estimate { bytes: sole_bytes.saturating_sub(other_bytes).max(floor), sole_bytes }
     }
 
     /// The upper bound that files on a tmpfs set.
@@ -92,11 +127,13 @@ mod tests {
     struct Cache {
         capacity: Capacity,
         store: u64,
+        /// The memory of other processes.
+        others: u64,
     }
 
     impl Cache {
         fn full() -> Cache {
-            let mut cache = Cache { capacity: Capacity::default(), store: 0 };
+            let mut cache = Cache { capacity: Capacity::default(), store: 0, others: 0 };
             assert_eq!(cache.run(60, 0, |store| store + 50), 800);
             cache
         }
@@ -105,11 +142,14 @@ mod tests {
         fn run(&mut self, seconds: u64, clients: u64, resident: impl Fn(u64) -> u64) -> u64 {
             let sizing = Sizing { container_bytes: Some(1_000 * MIB), ..Sizing::default() };
             for _ in 0..seconds * 10 {
-                let used =
-                    MemoryUse { resident_bytes: resident(self.store) * MIB, client_bytes: clients * MIB };
+                let used = MemoryUse {
+                    resident_bytes: resident(self.store) * MIB,
+                    client_bytes: clients * MIB,
+                    other_bytes: self.others * MIB,
+                };
                 let estimate =
                     self.capacity.observe(&sizing, used, self.store * MIB, Duration::from_millis(100));
-                self.store = (self.store + 10).min(estimate / MIB);
+                self.store = (self.store + 10).min(estimate.bytes / MIB);
             }
             self.store
         }
@@ -135,6 +175,19 @@ mod tests {
     fn clients_and_short_peaks_evict_nothing() {
         assert_eq!(Cache::full().run(60, 90, |store| store + 140), 800);
         assert_eq!(Cache::full().run(1, 0, |store| store + 140), 800);
+    }
+
+    #[test]
+    fn a_dropped_client_leaves_no_space_twice() {
+        let mut cache = Cache::full();
+        cache.run(10, 90, |store| store + 140);
+        assert_eq!(cache.run(1, 0, |store| store + 50), 800);
+    }
+
+    #[test]
+    fn other_processes_shrink_the_cache_but_never_empty_it() {
+        let beside = |others, seconds| Cache { others, ..Cache::full() }.run(seconds, 0, |store| store + 50);
+        assert_eq!([beside(100, 1), beside(100, 60), beside(900, 60)], [800, 700, 280]);
     }
 
     #[test]

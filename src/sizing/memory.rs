@@ -3,7 +3,7 @@
 //! ```text
 //!  75 %   caches shrink, and clients that pin much memory are disconnected
 //!  85 %   a cache stops growing; earlier in a small container
-//!  90 %   a cache slows its writers, and any other store rejects values
+//!  90 %   clients lose all that they pin, a cache slows its writers, and any other store rejects values
 //!  95 %   a cache rejects values too
 //! ```
 

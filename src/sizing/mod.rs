@@ -13,7 +13,7 @@ mod disk;
 mod inputs;
 mod memory;
 
-pub(crate) use capacity::{Capacity, MemoryUse};
+pub(crate) use capacity::{Capacity, Estimate, MemoryUse};
 pub(crate) use disk::{
     DiskSizes, MAX_EVERY_BYTES, MAX_EVERY_ENTRIES, MAX_KEEP_BYTES, MAX_SEGMENT_BYTES, log_headroom_bytes,
     snapshot_space_bytes,

@@ -22,7 +22,7 @@ use super::hash::words;
 use super::level::{EVICT_STEPS, WEIGHT_UNIT};
 use super::limits::Need;
 use super::state::Store;
-use crate::model::{Class, Eviction, Key, Level, Policy, Reason, Touch};
+use crate::model::{Ceiling, Class, Eviction, Key, Level, Policy, Reason, Touch};
 use crate::store::keyspace::{Keyspace, Place, Totals, cost_of};
 
 impl Store {
@@ -52,7 +52,8 @@ impl Store {
 
     /// Whether a further log entry, even an empty one, would evict towards a lowered limit.
     pub fn has_more_to_evict(&self) -> bool {
-        Need::over(self.databases.totals(), self.targets(&self.settings)).is_some() && self.has_victims()
+        Need::over(self.databases.totals(), self.targets(&self.settings)).is_some()
+            && self.has_victims(Class::Last)
     }
 
     /// Whether the store evicts when its container is full: it has a limit in bytes, and a policy that evicts.
@@ -62,21 +63,39 @@ impl Store {
             && self.level >= Level::CEILING
     }
 
-    /// Whether the policy and the rules let any key go.
-    pub(crate) fn has_victims(&self) -> bool {
-        self.evictable().keys > 0
+    /// Whether the policy lets any key of the class `highest` or a lower one go.
+    pub(crate) fn has_victims(&self, highest: Class) -> bool {
+        self.evictable(highest).keys > 0
     }
 
-    /// The accounted bytes that no eviction frees.
-    pub(crate) fn kept_bytes(&self) -> u64 {
-        self.bytes() + self.pops().bytes() - self.evictable().bytes
+    /// The accounted bytes that stay when those keys are gone.
+    pub(crate) fn kept_bytes(&self, highest: Class) -> u64 {
+        self.bytes() + self.pops().bytes() - self.evictable(highest).bytes
     }
 
-    pub(super) fn evictable(&self) -> Totals {
+    pub(super) fn evictable(&self, highest: Class) -> Totals {
         match self.settings.eviction {
             Eviction::NoEviction => Totals::default(),
-            Eviction::Lru | Eviction::Lfu => self.databases.unpinned(Class::Last).all,
-            Eviction::VolatileLru | Eviction::VolatileTtl => self.databases.unpinned(Class::Last).volatile,
+            Eviction::Lru | Eviction::Lfu => self.databases.unpinned(highest).all,
+            Eviction::VolatileLru | Eviction::VolatileTtl => self.databases.unpinned(highest).volatile,
+        }
+    }
+
+    /// Goes a bounded step towards a ceiling. A `last` key goes only if no normal key can.
+    pub(super) fn shrink(&mut self, ceiling: Ceiling, effects: &mut Effects) {
+        // The settings may have changed since the leader has asked.
+        if !self.is_cache() {
+            return;
+        }
+        for (class, max_bytes) in [(Class::Normal, ceiling.normal_bytes), (Class::Last, ceiling.last_bytes)] {
+            let need =
+                Need { bytes: (self.bytes() + self.pops().bytes()).saturating_sub(max_bytes), keys: 0 };
+            self.guard.arm(&mut self.databases, std::iter::empty(), self.now);
+            self.free_up_among(Some(class), need, self.settings.eviction, EVICT_STEPS, effects);
+            self.guard.disarm(&mut self.databases);
+            if self.has_victims(class) {
+                break;
+            }
         }
     }
 
@@ -130,6 +149,18 @@ impl Store {
     /// Removes at most `steps` entries towards `need`. Returns the remaining need. The guard must be armed.
     pub(super) fn free_up(
         &mut self,
+        need: Need,
+        policy: Eviction,
+        steps: usize,
+        effects: &mut Effects,
+    ) -> Need {
+        self.free_up_among(None, need, policy, steps, effects)
+    }
+
+    /// As [`Store::free_up`]. A `highest` class of victims replaces the rule of the half.
+    fn free_up_among(
+        &mut self,
+        highest: Option<Class>,
         mut need: Need,
         policy: Eviction,
         steps: usize,
@@ -143,10 +174,11 @@ impl Store {
             // Expired entries go first: they are absent already, so nobody loses anything.
             let (victim, reason) = match self.first_expired() {
                 Some(expired) => (expired, Reason::Expired),
-                None => match self.victim(policy, self.highest_victim_class(need, policy)) {
-                    Some(victim) => (victim, Reason::Evicted),
-                    None => break,
-                },
+                None => {
+                    let highest = highest.unwrap_or_else(|| self.highest_victim_class(need, policy));
+                    let Some(victim) = self.victim(policy, highest) else { break };
+                    (victim, Reason::Evicted)
+                }
             };
             if self.is_pinned(victim) {
                 // It goes to the recent end, so that later searches need not pass it.

@@ -91,6 +91,7 @@ impl Store {
             last: Totals::default(),
             never: Totals::default(),
             evictable_last: Totals::default(),
+            ceiling: None,
         }
     }
 

@@ -36,6 +36,10 @@ impl Store {
             self.evict_to(*max_bytes, effects);
             return Outcome::Configured;
         }
+        if let Operation::Shrink(ceiling) = operation {
+            self.shrink(*ceiling, effects);
+            return Outcome::Configured;
+        }
         if let Operation::Registry(RegistryChange::Eviction(policy)) = operation {
             self.refine_policy(Some(*policy));
             return Outcome::Configured;

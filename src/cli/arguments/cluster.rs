@@ -58,6 +58,9 @@ pub(crate) struct OfMember {
 pub(crate) struct ClusterSettings {
     #[command(flatten)]
     pub(crate) change: SettingFlags,
+    /// Change nothing if the new settings would evict keys, or leave the policy noeviction
+    #[arg(long, env = "KVORUM_KEEP_KEYS", value_parser = BoolishValueParser::new())]
+    pub(crate) keep_keys: bool,
     #[command(flatten)]
     pub(crate) server: Server,
 }

@@ -2,11 +2,12 @@
 
 use serde_json::{Value, json};
 
-use crate::cli::arguments::cluster::{Cluster, ClusterSettings, LevelAction, OfMember};
+use super::cluster_settings;
+use crate::cli::arguments::cluster::{Cluster, LevelAction, OfMember};
 use crate::cli::arguments::server::Server;
 use crate::cli::client::http::document;
 use crate::cli::exit::{Exit, Failure};
-use crate::cli::terminal::figures;
+use crate::cli::terminal::figures::{self, text};
 use crate::cli::terminal::output::{self, Table};
 use crate::text::latency;
 
@@ -37,7 +38,7 @@ pub(crate) fn run(command: &Cluster) -> Result<Exit, Failure> {
             let done = ask(server, "POST", "/leave", None)?;
             told(server, &done, &format!("member {} has left and ends", done["node"]))
         }
-        Cluster::Settings(settings) => change(settings),
+        Cluster::Settings(settings) => cluster_settings::run(settings),
         Cluster::Level { action: LevelAction::Show(server) } => {
             let level = ask(server, "GET", "/level", None)?;
             told(server, &level, &level_text(&level))
@@ -97,10 +98,7 @@ fn status(server: &Server) -> Result<Exit, Failure> {
         ("state hash", hash),
     ];
     let backups = backup_failure.map(|reason| ("backups", format!("failing: {reason}")));
-    let members = cluster["members"].as_array().into_iter().flatten();
-    let warnings = members.filter_map(|member| {
-        Some(("warning", format!("member {}, {}", member["node"], member["warning"].as_str()?)))
-    });
+    let warnings = figures::member_warnings(&cluster).map(|warning| ("warning", warning));
     let rows = rows.into_iter().chain(backups).chain(warnings).map(|(name, value)| (name.to_owned(), value));
     output::table(&rows.collect::<Vec<_>>())?;
     if cluster["told_by_leader"] != true {
@@ -169,28 +167,6 @@ fn print_members<const N: usize>(
     let members = cluster["members"].as_array().into_iter().flatten();
     let rows: Vec<_> = members.map(|member| columns.map(|(_, field)| cell(member, field))).collect();
     Table::new(columns.map(|(heading, _)| heading)).rows(&rows)
-}
-
-fn text(value: &Value) -> String {
-    match value {
-        Value::Null => "-".to_owned(),
-        Value::String(text) if text.is_empty() => "-".to_owned(),
-        Value::String(text) => text.clone(),
-        value => value.to_string(),
-    }
-}
-
-fn change(settings: &ClusterSettings) -> Result<Exit, Failure> {
-    let ClusterSettings { change, server } = settings;
-    let now = match change.0.is_empty() {
-        true => ask(server, "GET", "/settings", None)?,
-        false => ask(server, "PUT", "/settings", Some(&Value::Object(change.0.clone())))?,
-    };
-    if server.json {
-        return output::line(&now.to_string());
-    }
-    let rows = now.as_object().into_iter().flatten().map(|(name, value)| (name.clone(), text(value)));
-    output::table(&rows.collect::<Vec<_>>())
 }
 
 #[cfg(test)]

@@ -6,6 +6,7 @@ pub(super) mod backup;
 pub(super) mod bucket;
 pub(super) mod certificates;
 pub(super) mod cluster;
+mod cluster_settings;
 pub(super) mod command;
 pub(super) mod evict;
 pub(super) mod export;

@@ -115,6 +115,22 @@ pub(crate) fn shard_scope(document: &Value) -> Option<String> {
     Some(format!("this is shard {} ({} in all); {rest}", shards["shard"], shards["count"]))
 }
 
+/// The warnings in the document of a cluster, each with its member.
+pub(crate) fn member_warnings(cluster: &Value) -> impl Iterator<Item = String> {
+    let members = cluster["members"].as_array().into_iter().flatten();
+    members.filter_map(|member| Some(format!("member {}, {}", member["node"], member["warning"].as_str()?)))
+}
+
+/// A value as it is, or a dash if it is empty.
+pub(crate) fn text(value: &Value) -> String {
+    match value {
+        Value::Null => "-".to_owned(),
+        Value::String(text) if text.is_empty() => "-".to_owned(),
+        Value::String(text) => text.clone(),
+        value => value.to_string(),
+    }
+}
+
 /// A figure with its unit.
 pub(crate) fn shown(value: &Value, unit: Unit) -> String {
     let number = value.as_u64();

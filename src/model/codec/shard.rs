@@ -12,6 +12,7 @@
 //!           [9, move, attempt, keys, hash, revision]       Commit
 //!           [14, move]  [15, slot]  [16]                   Abandon, Purge, Recount
 //!           [17, bytes]                                    Evict, from level 7 on
+//!           [18, bytes for normal keys, for last keys]     Shrink, from level 8 on
 //! import    [key, version, TTL or nil, form, content]      form 0 absent, 1 string, 2 * type first part, + 1 later part,
 //!                                                          64 TTLs of fields
 //! catalog   [id, epoch, layout, [shard ..], [move ..], cancelled, rate, failure, rules, next]
@@ -35,7 +36,6 @@ use bytes::Bytes;
 use super::accounts::{AccountRecord, decode_account, encode_account};
 use super::decode::{DecodeError, Reader, unknown};
 use super::encode::Writer;
-use crate::model::KeyScope;
 use crate::model::database::{Database, Kind};
 use crate::model::ids::{Level, Slot, Version};
 use crate::model::registry::RegistryChange;
@@ -43,9 +43,10 @@ use crate::model::shard::{
     AccountsCopy, Address, Attempt, Catalog, HashSlot, Import, Imported, Move, Operation, Phase, Placement,
     Rule, Rules, Shard, ShardId, ShardState, SlotRange, SlotSet, Transfer,
 };
+use crate::model::{Ceiling, KeyScope};
 
 /// The number of parts of each change, by its code from 1 on.
-const PARTS: [usize; 17] = [4, 5, 2, 2, 5, 2, 3, 5, 6, 3, 3, 3, 3, 2, 2, 1, 2];
+const PARTS: [usize; 18] = [4, 5, 2, 2, 5, 2, 3, 5, 6, 3, 3, 3, 3, 2, 2, 1, 2, 3];
 
 /// The form of an import that holds the times to live of fields.
 const FORM_FIELD_TTLS: u8 = 64;
@@ -138,6 +139,7 @@ impl Writer {
             Operation::Purge(from) => self.change(15, &[from.0.into()]),
             Operation::Recount => self.change(16, &[]),
             Operation::Evict { max_bytes } => self.change(17, &[*max_bytes]),
+            Operation::Shrink(ceiling) => self.change(18, &[ceiling.normal_bytes, ceiling.last_bytes]),
         }
     }
 
@@ -296,7 +298,8 @@ impl Reader<'_> {
             14 => Operation::Abandon(self.number()?),
             15 => Operation::Purge(Slot(self.bounded(u32::MAX.into())? as u32)),
             16 => Operation::Recount,
-            _ => Operation::Evict { max_bytes: self.number()? },
+            17 => Operation::Evict { max_bytes: self.number()? },
+            _ => Operation::Shrink(Ceiling { normal_bytes: self.number()?, last_bytes: self.number()? }),
         })
     }
 

@@ -13,6 +13,7 @@ use bytes::Bytes;
 use super::catalog::{Catalog, ShardId};
 use super::slots::SlotSet;
 use crate::model::account::{Credential, User};
+use crate::model::classes::Ceiling;
 use crate::model::database::Kind;
 use crate::model::elements::Elements;
 use crate::model::ids::{Slot, Version};
@@ -87,6 +88,8 @@ pub(crate) enum Operation {
     Evict {
         max_bytes: u64,
     },
+    /// Evicts some keys towards a ceiling. Any cluster takes it, from level 8 on.
+    Shrink(Ceiling),
 }
 
 /// One try to carry out a move.

@@ -1,6 +1,9 @@
 //! Decides whether this node has the memory for a write, and whether a cache must evict below its limit.
 //!
 //! Apply never asks: a committed entry has the same effect on every node, whatever its memory.
+//!
+//! The voter with the least capacity sets the ceiling for normal keys. `last` keys have the ceiling of a majority, and no
+//! normal key displaces them: the next eviction would take that key itself.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
@@ -9,8 +12,8 @@ use std::time::Duration;
 use parking_lot::Mutex;
 
 use super::replica::Replica;
-use crate::model::{Answer, Command, Query, Transaction, User};
-use crate::sizing::{Capacity, MemoryUse, Sizing};
+use crate::model::{Answer, Ceiling, Class, Command, Kind, Level, Operation, Query, Transaction, User};
+use crate::sizing::{Capacity, Estimate, MemoryUse, Sizing};
 use crate::store::{Store, cost};
 
 /// A value is copied this many times after its request: into the entry, the buffer of the log, and the store.
@@ -28,47 +31,81 @@ const MAX_CHECKED_USERS: usize = 64;
 /// The memory limit of the process, which may have none.
 pub(crate) struct MemoryLimit {
     replica: Arc<Replica>,
-    sizing: Sizing,
+    /// The sizing of the start. The limit of the container may have changed since.
+    first_sizing: Sizing,
+    /// `u64::MAX` if there is no limit.
+    container_bytes: AtomicU64,
     /// The largest store without a limit, and the largest one with its files in the container.
-    max_unlimited_bytes: u64,
-    max_with_files_bytes: u64,
+    max_unlimited_bytes: AtomicU64,
+    max_with_files_bytes: AtomicU64,
+    /// The memory of the whole container.
     resident_bytes: AtomicU64,
     /// The accounted bytes at the time of `resident_bytes`.
     sampled_bytes: AtomicU64,
     estimator: Mutex<Capacity>,
+    /// The two parts of the last [`Estimate`].
     capacity_bytes: AtomicU64,
-    /// The lowest capacity of the other voters, while this node leads.
+    sole_capacity_bytes: AtomicU64,
+    /// The estimates of the other voters; `None` unless this node leads.
+    peers: Mutex<Option<Vec<Estimate>>>,
+    /// The lowest capacity among them, for the check of each write.
     peer_capacity_bytes: AtomicU64,
 }
 
 impl MemoryLimit {
     pub(crate) fn new(replica: Arc<Replica>, sizing: Sizing) -> MemoryLimit {
-        MemoryLimit {
+        let limit = MemoryLimit {
             replica,
-            sizing,
-            max_unlimited_bytes: sizing.unlimited_store_bytes(),
-            max_with_files_bytes: sizing.max_store_with_files_bytes(),
-            resident_bytes: AtomicU64::new(0),
-            sampled_bytes: AtomicU64::new(0),
+            first_sizing: sizing,
+            container_bytes: AtomicU64::default(),
+            max_unlimited_bytes: AtomicU64::default(),
+            max_with_files_bytes: AtomicU64::default(),
+            resident_bytes: AtomicU64::default(),
+            sampled_bytes: AtomicU64::default(),
             estimator: Mutex::default(),
-            capacity_bytes: AtomicU64::new(Capacity::max_bytes(&sizing)),
+            capacity_bytes: AtomicU64::default(),
+            sole_capacity_bytes: AtomicU64::default(),
+            peers: Mutex::default(),
             peer_capacity_bytes: AtomicU64::new(u64::MAX),
-        }
+        };
+        limit.resize(sizing.container_bytes);
+        limit
+    }
+
+    /// Takes a new limit of the container. The estimate begins anew.
+    pub(crate) fn resize(&self, container_bytes: Option<u64>) {
+        let sizing = Sizing { container_bytes, ..self.first_sizing };
+        self.container_bytes.store(container_bytes.unwrap_or(u64::MAX), Relaxed);
+        self.max_unlimited_bytes.store(sizing.unlimited_store_bytes(), Relaxed);
+        self.max_with_files_bytes.store(sizing.max_store_with_files_bytes(), Relaxed);
+        *self.estimator.lock() = Capacity::default();
+        self.set_estimate(Estimate::UNBOUNDED, &sizing);
+    }
+
+    #[inline]
+    fn sizing(&self) -> Sizing {
+        let container_bytes = Some(self.container_bytes.load(Relaxed)).filter(|bytes| *bytes < u64::MAX);
+        Sizing { container_bytes, ..self.first_sizing }
     }
 
     /// Takes a sample, `elapsed` after the last one. During the install of a snapshot, it tells nothing about the store.
     pub(crate) fn observe(&self, used: MemoryUse, elapsed: Duration, is_installing: bool) {
         let bytes = self.replica.readings.bytes();
         self.sampled_bytes.store(bytes, Relaxed);
-        self.resident_bytes.store(used.resident_bytes, Relaxed);
+        self.resident_bytes.store(used.total_bytes(), Relaxed);
         let mut estimator = self.estimator.lock();
         if is_installing {
             *estimator = Capacity::default();
         } else {
-            let sizing = Sizing { has_password_hashes: self.has_password_hashes(), ..self.sizing };
-            let estimate = estimator.observe(&sizing, used, bytes, elapsed);
-            self.capacity_bytes.store(estimate.min(Capacity::max_bytes(&self.sizing)), Relaxed);
+            let sizing = Sizing { has_password_hashes: self.has_password_hashes(), ..self.sizing() };
+            self.set_estimate(estimator.observe(&sizing, used, bytes, elapsed), &sizing);
         }
+    }
+
+    fn set_estimate(&self, estimate: Estimate, sizing: &Sizing) {
+        let max_bytes = Capacity::max_bytes(sizing);
+        self.capacity_bytes.store(estimate.bytes.min(max_bytes), Relaxed);
+        self.sole_capacity_bytes.store(estimate.sole_bytes.min(max_bytes), Relaxed);
     }
 
     fn has_password_hashes(&self) -> bool {
@@ -83,13 +120,25 @@ impl MemoryLimit {
             + self.replica.readings.bytes().saturating_sub(self.sampled_bytes.load(Relaxed))
     }
 
-    /// The accounted bytes that fit into this node, if there is a bound.
-    pub(crate) fn capacity_bytes(&self) -> Option<u64> {
-        Some(self.capacity_bytes.load(Relaxed)).filter(|bytes| *bytes < u64::MAX)
+    /// The accounted bytes that fit into this node.
+    pub(crate) fn estimate(&self) -> Estimate {
+        Estimate {
+            bytes: self.capacity_bytes.load(Relaxed),
+            sole_bytes: self.sole_capacity_bytes.load(Relaxed),
+        }
     }
 
-    pub(crate) fn set_peer_capacity(&self, bytes: Option<u64>) {
-        self.peer_capacity_bytes.store(bytes.unwrap_or(u64::MAX), Relaxed);
+    /// The highest limit of the store that suits the container, if there is one.
+    pub(crate) fn advised_bytes(&self) -> Option<u64> {
+        let sizing = self.sizing();
+        sizing.container_bytes.map(|_| sizing.advised_store_bytes())
+    }
+
+    /// Takes the estimates of all other voters, or `None` if this node does not lead.
+    pub(crate) fn set_peers(&self, peers: Option<Vec<Estimate>>) {
+        let lowest = peers.iter().flatten().map(|peer| peer.bytes).min();
+        *self.peers.lock() = peers;
+        self.peer_capacity_bytes.store(lowest.unwrap_or(u64::MAX), Relaxed);
     }
 
     /// The size at which a cache evicts, if that is below its limit.
@@ -99,46 +148,84 @@ impl MemoryLimit {
         (bytes < readings.max_bytes() && readings.is_cache()).then_some(bytes)
     }
 
-    /// The limit that writes must fit into, if that is below the configured one.
-    pub(crate) fn effective_limit(&self) -> Option<u64> {
-        self.ceiling_bytes().map(below)
+    /// The size at which `last` keys go, given the ceiling for normal keys.
+    fn last_ceiling_bytes(&self, ceiling_bytes: u64) -> u64 {
+        if self.replica.level() < Level::LAST_RESORT {
+            return ceiling_bytes;
+        }
+        let own = self.estimate();
+        let majority_bytes =
+            self.peers.lock().as_deref().map_or(u64::MAX, |peers| majority_bytes(own, peers));
+        // Equal containers have slightly different estimates, and count as full together.
+        if fills(ceiling_bytes, majority_bytes) { ceiling_bytes } else { majority_bytes }
+    }
+
+    /// The limits that writes must fit into, if they are below the configured one.
+    pub(crate) fn effective_limits(&self) -> Option<Ceiling> {
+        let bytes = self.ceiling_bytes()?;
+        Some(Ceiling { normal_bytes: below(bytes), last_bytes: below(self.last_ceiling_bytes(bytes)) })
     }
 
     /// The ceiling, if the store has reached it.
     pub(crate) fn held_bytes(&self) -> Option<u64> {
-        self.ceiling_bytes()
-            .filter(|ceiling| self.replica.readings.bytes() >= ceiling - ceiling / TOLERANCE_DIVISOR)
+        self.ceiling_bytes().filter(|ceiling| self.is_held_at(*ceiling))
     }
 
-    /// The size to which the store must evict now.
-    pub(crate) fn eviction_target(&self) -> Option<u64> {
-        let ceiling = self.ceiling_bytes().filter(|ceiling| self.replica.readings.bytes() > *ceiling)?;
-        self.replica.read().has_victims().then_some(below(ceiling))
+    /// Whether a member with this capacity holds the store below its limit.
+    pub(crate) fn is_held_at(&self, capacity_bytes: u64) -> bool {
+        let readings = &self.replica.readings;
+        readings.is_cache()
+            && capacity_bytes < readings.max_bytes()
+            && fills(readings.bytes(), capacity_bytes)
+    }
+
+    /// Whether the store exceeds the capacity of this node even without its normal keys.
+    pub(crate) fn endangers_last_keys(&self) -> bool {
+        let capacity_bytes = self.sole_capacity_bytes.load(Relaxed);
+        self.is_held_at(capacity_bytes) && {
+            let store = self.replica.read();
+            store.kept_bytes(Class::Normal) > capacity_bytes && store.has_victims(Class::Last)
+        }
+    }
+
+    /// The operation that takes the store back below its ceiling, if one is due.
+    pub(crate) fn eviction(&self) -> Option<Operation> {
+        let bytes = self.ceiling_bytes().filter(|ceiling| self.replica.readings.bytes() > *ceiling)?;
+        let last_bytes = self.last_ceiling_bytes(bytes);
+        let store = self.replica.read();
+        if self.replica.level() < Level::LAST_RESORT {
+            return store.has_victims(Class::Last).then_some(Operation::Evict { max_bytes: below(bytes) });
+        }
+        let highest = if store.kept_bytes(Class::Normal) > last_bytes { Class::Last } else { Class::Normal };
+        let last_bytes = if highest == Class::Last { below(last_bytes) } else { u64::MAX };
+        store
+            .has_victims(highest)
+            .then_some(Operation::Shrink(Ceiling { normal_bytes: below(bytes), last_bytes }))
     }
 
     /// Whether writes take memory faster than the node frees it.
     pub(crate) fn is_behind(&self) -> bool {
         let is_far_above = |target| self.replica.readings.bytes() > target + target / TOLERANCE_DIVISOR;
-        self.resident_bytes() >= self.sizing.throttle_bytes()
-            || self.eviction_target().is_some_and(is_far_above)
+        self.resident_bytes() >= self.sizing().throttle_bytes()
+            || self.ceiling_bytes().map(below).is_some_and(is_far_above) && self.eviction().is_some()
     }
 
     /// The memory that a command may take while it runs.
     pub(crate) fn spare_bytes(&self) -> u64 {
-        self.sizing.spare_bytes(self.resident_bytes())
+        self.sizing().spare_bytes(self.resident_bytes())
     }
 
     pub(crate) fn is_critical(&self) -> bool {
-        self.resident_bytes() >= self.sizing.critical_bytes(self.replica.readings.is_cache())
+        self.resident_bytes() >= self.sizing().critical_bytes(self.replica.readings.is_cache())
     }
 
     /// The accounted bytes that the store may still grow by.
     pub(crate) fn free_bytes(&self) -> u64 {
         let readings = &self.replica.readings;
-        let max_bytes = match self.max_with_files_bytes {
-            _ if self.sizing.container_bytes.is_none() => return u64::MAX,
+        let max_bytes = match self.max_with_files_bytes.load(Relaxed) {
+            _ if self.sizing().container_bytes.is_none() => return u64::MAX,
             _ if self.is_critical() => return 0,
-            bytes if readings.max_bytes() == 0 => bytes.min(self.max_unlimited_bytes),
+            bytes if readings.max_bytes() == 0 => bytes.min(self.max_unlimited_bytes.load(Relaxed)),
             bytes if readings.max_bytes() <= bytes || readings.is_cache() => {
                 return u64::MAX;
             }
@@ -148,9 +235,14 @@ impl MemoryLimit {
     }
 
     /// Whether the transaction may be proposed after others of `queued_bytes`. One that stores no value always may.
-    pub(crate) fn admits(&self, transaction: &Transaction, queued_bytes: impl FnOnce() -> u64) -> bool {
-        let ceiling = self.effective_limit();
-        if self.sizing.container_bytes.is_none() && ceiling.is_none() {
+    pub(crate) fn admits(
+        &self,
+        transaction: &Transaction,
+        is_leader: bool,
+        queued_bytes: impl FnOnce() -> u64,
+    ) -> bool {
+        let ceiling = self.ceiling_bytes().map(below);
+        if self.sizing().container_bytes.is_none() && ceiling.is_none() {
             return true;
         }
         let stores = transaction.commands.iter().filter(|command| command.stores_value());
@@ -160,7 +252,11 @@ impl MemoryLimit {
         }
         let free = match ceiling.filter(|ceiling| self.replica.readings.bytes() + bytes > *ceiling) {
             // The next eviction would take a write that does not fit beside the keys that stay.
-            Some(ceiling) => ceiling.saturating_sub(self.replica.read().kept_bytes()),
+            Some(ceiling) => {
+                // Only the leader knows the other voters.
+                let highest = if is_leader { self.highest_victim_class(stores.clone()) } else { Class::Last };
+                ceiling.saturating_sub(self.replica.read().kept_bytes(highest))
+            }
             None => self.free_bytes().saturating_sub(queued_bytes()),
         };
         bytes <= free || {
@@ -168,6 +264,36 @@ impl MemoryLimit {
             stores.map(|command| growth(&store, command)).sum::<u64>() <= free
         }
     }
+
+    /// The highest class of keys that these commands may displace.
+    fn highest_victim_class<'a>(&self, mut commands: impl Iterator<Item = &'a Command>) -> Class {
+        if self.replica.level() < Level::LAST_RESORT {
+            return Class::Last;
+        }
+        if !self.effective_limits().is_none_or(Ceiling::lets_last_keys_go) {
+            return Class::Normal;
+        }
+        let store = self.replica.read();
+        let rules = store.registry().eviction_rules();
+        let is_normal = |command: &Command| {
+            command.key().is_none_or(|key| {
+                rules.class(key.database(), key.as_bytes(), Kind::String, false) == Class::Normal
+            })
+        };
+        if commands.any(is_normal) { Class::Normal } else { Class::Last }
+    }
+}
+
+/// The size above which a majority of the voters is short of memory. Other processes in their containers do not count.
+fn majority_bytes(own: Estimate, peers: &[Estimate]) -> u64 {
+    let mut capacities = Vec::from_iter(peers.iter().chain([&own]).map(|estimate| estimate.sole_bytes));
+    capacities.sort_unstable();
+    capacities[capacities.len() / 2]
+}
+
+/// Whether a store of `bytes` counts as full.
+fn fills(bytes: u64, capacity_bytes: u64) -> bool {
+    bytes >= capacity_bytes - capacity_bytes / TOLERANCE_DIVISOR
 }
 
 /// The size of a store after an eviction.
@@ -182,4 +308,17 @@ fn growth(store: &Store, command: &Command) -> u64 {
         _ => 0,
     };
     cost(0, command.size()).saturating_sub(old)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_majority_is_more_than_half_of_the_voters() {
+        let estimate = |sole_bytes| Estimate { bytes: 0, sole_bytes };
+        let of =
+            |peers: &[u64]| majority_bytes(estimate(1), &Vec::from_iter(peers.iter().copied().map(estimate)));
+        assert_eq!([of(&[]), of(&[2]), of(&[3, 2]), of(&[4, 3, 2]), of(&[5, 4, 3, 2])], [1, 2, 2, 3, 3]);
+    }
 }

@@ -28,19 +28,37 @@ pub(crate) struct Latency {
     /// `None` for the leader itself.
     pub(crate) round_trip_us: Option<u64>,
     pub(crate) is_slow: bool,
-    /// Names the disk or the link that is too slow.
+    /// Names what needs attention, such as a slow disk or link.
     pub(crate) warning: Option<String>,
 }
 
-impl Latency {
-    /// Adds the member's other warnings, which operators see in the same place.
-    pub(super) fn with_warnings_of(self, member: &MemberOverview) -> Latency {
-        let files = member.has_foreign_files.then(|| FOREIGN_FILES.to_owned());
-        Latency { warning: joined([self.warning, files]), ..self }
-    }
-}
-
 impl Members {
+    /// The latency of a member with all its warnings, which operators see in one place.
+    pub(super) fn check_member(&self, member: &MemberOverview) -> Latency {
+        let latency = self.check_latency(member.sync_us, member.round_trip_us);
+        let files = member.has_foreign_files.then(|| FOREIGN_FILES.to_owned());
+        Latency { warning: joined([latency.warning, files, self.check_memory(member)]), ..latency }
+    }
+
+    /// Compares the container of a member with the store and its limit.
+    fn check_memory(&self, member: &MemberOverview) -> Option<String> {
+        let max_mib = self.replica.readings.max_bytes() >> 20;
+        if let Some(bytes) =
+            member.capacity_bytes.filter(|bytes| self.leader.batcher.memory.is_held_at(*bytes))
+        {
+            return Some(format!(
+                "short of memory: its container holds {} MiB of keys, and the limit is {max_mib} MiB",
+                bytes >> 20
+            ));
+        }
+        let advised_mib = member.advised_bytes?.div_ceil(1 << 20);
+        (max_mib > advised_mib).then(|| {
+            format!(
+                "small container: it holds about {advised_mib} MiB of keys, and the limit is {max_mib} MiB"
+            )
+        })
+    }
+
     /// The latency of a member. Only the leader knows that of the others, and only while they respond.
     pub(super) fn latency(&self, node: u64) -> Latency {
         let roster = &self.leader.roster;

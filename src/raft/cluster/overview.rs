@@ -95,10 +95,15 @@ impl Members {
         // Only answers count here. A member may send messages and still take none.
         let silences: BTreeMap<u64, u64> =
             effective.nodes().map(|(id, _)| (*id, self.unanswered_for(*id).as_millis() as u64)).collect();
+        let own_report = self.report();
         let tally = self.tally.lock();
         let members = effective.nodes().map(|(id, member)| {
             let (id, is_own) = (*id, *id == own);
-            let report = self.leader.roster.report(id).filter(|_| leads);
+            let report = if is_own {
+                Some(own_report.clone())
+            } else {
+                self.leader.roster.report(id).filter(|_| leads)
+            };
             let Latency { sync_us, round_trip_us, .. } = self.latency(id);
             let hung_disk = (leads && self.has_hung_disk(id)).then(|| HUNG_DISK.to_owned());
             MemberOverview {
@@ -108,33 +113,20 @@ impl Members {
                 learner: member.learner,
                 silent_ms: if is_own { Some(0) } else { silences.get(&id).copied().filter(|_| leads) },
                 matched: if is_own { Some(last_index) } else { matched(&metrics, id) },
-                applied: match is_own {
-                    true => Some(self.replica.applied_index()),
-                    false => report.as_ref().map(|report| report.applied),
-                },
-                max_level: match is_own {
-                    true => Some(u32::from(self.leader.roster.max_level().0)),
-                    false => report.as_ref().map(|report| report.max_level),
-                },
+                applied: report.as_ref().map(|report| report.applied),
+                max_level: report.as_ref().map(|report| report.max_level),
                 compared: tally.agreed(id),
                 diverged: tally.is_wrong(id)
                     || self.leader.roster.rolled_back(id).is_some()
                     || is_own && self.replica.diverged.load(Ordering::Relaxed),
                 trouble: troubles.remove(&id).filter(|_| leads && !is_own).or(hung_disk),
-                has_foreign_files: match is_own {
-                    true => self.has_foreign_files.load(Ordering::Relaxed),
-                    false => report.as_ref().is_some_and(|report| report.has_foreign_files),
-                },
+                has_foreign_files: report.as_ref().is_some_and(|report| report.has_foreign_files),
                 sync_us,
                 round_trip_us,
-                out_of_disk: match is_own {
-                    true => self.leader.batcher.disks.is_out_of_disk(),
-                    false => report.as_ref().is_some_and(|report| report.out_of_disk),
-                },
-                free_disk_bytes: match is_own {
-                    true => *self.free_disk_bytes.lock(),
-                    false => report.as_ref().and_then(|report| report.free_disk_bytes),
-                },
+                out_of_disk: report.as_ref().is_some_and(|report| report.out_of_disk),
+                free_disk_bytes: report.as_ref().and_then(|report| report.free_disk_bytes),
+                capacity_bytes: report.as_ref().and_then(|report| report.capacity_bytes),
+                advised_bytes: report.as_ref().and_then(|report| report.advised_bytes),
             }
         });
         let members = members.collect();
@@ -172,6 +164,8 @@ impl Members {
 
     /// This node's report, which travels with each answer to a heartbeat.
     pub(crate) fn report(&self) -> Report {
+        let memory = &self.leader.batcher.memory;
+        let estimate = memory.estimate();
         Report {
             applied: self.replica.applied_index(),
             max_level: u32::from(self.leader.roster.max_level().0),
@@ -185,7 +179,9 @@ impl Members {
             fsync_p99_us: self.sync_latency.p99_us(),
             out_of_disk: self.leader.batcher.disks.is_out_of_disk(),
             free_disk_bytes: *self.free_disk_bytes.lock(),
-            capacity_bytes: self.leader.batcher.memory.capacity_bytes(),
+            capacity_bytes: Some(estimate.bytes).filter(|bytes| *bytes < u64::MAX),
+            sole_capacity_bytes: Some(estimate.sole_bytes).filter(|bytes| *bytes != estimate.bytes),
+            advised_bytes: memory.advised_bytes(),
             is_unwatched: !self.replica.is_watched(),
             election_max_ms: Some(self.raft.config().election_timeout_max),
         }
@@ -208,12 +204,7 @@ impl Members {
             None => self.local_overview().await,
         };
         let checkpoint = self.replica.checkpoints.newest();
-        let latency = |member: &MemberOverview| {
-            (
-                NodeId(member.node),
-                self.check_latency(member.sync_us, member.round_trip_us).with_warnings_of(member),
-            )
-        };
+        let latency = |member: &MemberOverview| (NodeId(member.node), self.check_member(member));
         let latencies = overview.members.iter().map(latency).collect();
         let cluster = Cluster {
             is_of_leader: overview.leads && self.leader.live_leader().is_some(),

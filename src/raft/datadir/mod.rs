@@ -9,6 +9,7 @@
 
 mod identity;
 mod lost_quorum;
+mod notes;
 mod past;
 mod recovery;
 mod replacement;
@@ -23,6 +24,7 @@ pub use identity::ADMIN_SOCKET;
 pub(crate) use identity::{Directory, FIRST_NODE, GivenPromise};
 pub use lost_quorum::recover;
 pub(crate) use lost_quorum::recover_shard;
+pub(crate) use notes::Notes;
 pub(crate) use past::{Moment, Past, PastError, Rebuilt, last_flush};
 pub use recovery::check_files;
 pub(crate) use recovery::{Claimed, Recovered, Recovery, check_identity, claim, recover_node};

@@ -7,7 +7,7 @@ use super::handle::Node;
 use crate::allocator::without_thread_cache;
 use crate::clock::ticks;
 use crate::model::Transaction;
-use crate::sizing::{MemoryUse, Sizing};
+use crate::sizing::{Estimate, MemoryUse, Sizing};
 use crate::store::Effects;
 
 /// How often the node checks whether its store is fragmented.
@@ -16,7 +16,35 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(200);
 /// The pause between two steps, in which reads and writes have the store.
 const STEP_PAUSE: Duration = Duration::from_millis(1);
 
+/// The shortages that the log has named.
+#[derive(Default)]
+pub(super) struct Warnings {
+    has_ceiling: bool,
+    /// The member for which the leader rejects growth.
+    short_member: Option<u64>,
+}
+
 impl Node {
+    /// Takes a new memory limit of the container.
+    pub(crate) fn resize_container(&self, container_bytes: Option<u64>) {
+        let Group { batcher, snapshots, sizer, .. } = &*self.group;
+        sizer.resize_container(container_bytes);
+        batcher.memory.resize(container_bytes);
+        if container_bytes.is_none() {
+            snapshots.observe_free_memory(u64::MAX);
+        }
+    }
+
+    /// Whether the store exceeds the capacity of this node even without its normal keys.
+    pub(crate) fn endangers_last_keys(&self) -> bool {
+        self.group.batcher.memory.endangers_last_keys()
+    }
+
+    /// The limit of the store, where 0 is none. `None` while this node has no store.
+    pub(crate) fn max_bytes(&self) -> Option<u64> {
+        self.inspect(|store| store.is_initialized().then(|| store.settings().max_bytes)).flatten()
+    }
+
     /// Takes a sample of the memory of a process in a container, `elapsed` after the last one.
     pub(crate) fn observe_memory(&self, used: MemoryUse, elapsed: Duration) {
         let Group { batcher, snapshots, sizer, replica, .. } = &*self.group;
@@ -29,7 +57,7 @@ impl Node {
             replica.store.write().abandon_cut(&mut effects);
         }
         snapshots.observe_free_memory(
-            sizer.sizing().container_bytes.unwrap_or(u64::MAX).saturating_sub(used.resident_bytes),
+            sizer.sizing().container_bytes.unwrap_or(u64::MAX).saturating_sub(used.total_bytes()),
         );
     }
 
@@ -69,28 +97,51 @@ impl Node {
 }
 
 impl Group {
-    /// As leader: the lowest capacity of the other voters. A small read replica must not shrink the whole cache.
-    pub(super) fn peer_capacity(&self) -> Option<u64> {
+    /// As leader: the estimates of the other voters, by id. A small read replica must not shrink the whole cache, and a
+    /// silent voter is not short of memory.
+    fn peer_estimates(&self) -> Option<Vec<(u64, Estimate)>> {
         self.batcher.term().filter(|_| self.replica.readings.is_cache())?;
         let membership = self.hard_state.membership()?;
-        let present = membership.voter_ids().filter(|id| self.members.is_present(*id));
-        present.filter_map(|id| self.leader.roster.report(id)?.capacity_bytes).min()
+        let estimate = |id| {
+            let report = self.leader.roster.report(id).filter(|_| self.members.is_present(id))?;
+            let bytes = report.capacity_bytes?;
+            Some(Estimate { bytes, sole_bytes: report.sole_capacity_bytes.unwrap_or(bytes) })
+        };
+        let others = membership.voter_ids().filter(|id| *id != self.leader.node);
+        Some(others.map(|id| (id, estimate(id).unwrap_or(Estimate::UNBOUNDED))).collect())
     }
 
-    /// Returns whether there was a reason to warn.
-    pub(super) fn warn_of_ceiling(&self) -> bool {
+    /// Follows the memory of the voters, and warns once of each shortage.
+    pub(super) fn follow_voters(&self, warnings: &mut Warnings) {
         let memory = &self.batcher.memory;
-        let Some(held_bytes) =
-            memory.held_bytes().filter(|_| memory.effective_limit() <= Some(self.replica.readings.bytes()))
-        else {
-            return false;
+        let peers = self.peer_estimates();
+        memory.set_peers(peers.as_ref().map(|peers| peers.iter().map(|(_, estimate)| *estimate).collect()));
+        let (Some(held_bytes), Some(limits)) = (memory.held_bytes(), memory.effective_limits()) else {
+            warnings.short_member = None;
+            return;
         };
+        if self.replica.readings.bytes() >= limits.normal_bytes
+            && !std::mem::replace(&mut warnings.has_ceiling, true)
+        {
+            tracing::warn!(
+                held_bytes,
+                max_bytes = self.replica.readings.max_bytes(),
+                "the store is held below its limit, and evicts earlier: raise the memory limit of the container or the size of its tmpfs, or lower the limit of the store"
+            );
+        }
+        let Some(peers) = peers.filter(|_| !limits.lets_last_keys_go() && warnings.short_member.is_none())
+        else {
+            return;
+        };
+        let voters = peers.into_iter().chain([(self.leader.node, memory.estimate())]);
+        warnings.short_member = voters.min_by_key(|(_, estimate)| estimate.bytes).map(|(id, _)| id);
+        let membership = self.leader.membership();
         tracing::warn!(
+            member = warnings.short_member,
+            address = warnings.short_member.and_then(|id| Some(membership.get_node(&id)?.advertise.as_str())),
             held_bytes,
-            max_bytes = self.replica.readings.max_bytes(),
-            "the store is held below its limit, and evicts earlier: raise the memory limit of the container or the size of its tmpfs, or lower the limit of the store"
+            "a member is short of memory: the store evicts only normal keys for it, and then rejects writes that add data"
         );
-        true
     }
 
     /// Defragments the store whenever that is due. Never returns.

@@ -7,6 +7,7 @@ use tokio::time::{Duration, sleep, timeout};
 use super::group::Group;
 use super::handle::Node;
 use super::maintenance::SECOND;
+use super::memory::Warnings;
 use crate::sizing::{DiskSizes, Load};
 
 /// How often the sizes follow the load while entries arrive. A small store takes its size in writes within a few of these.
@@ -24,7 +25,7 @@ impl Group {
     pub(super) async fn follow_load(&self) {
         // The peak of the replayed log counts too.
         self.sizer.measure(&self.host.wal, self.replica.readings.peak_bytes.load(Relaxed), 0);
-        let mut has_warned = false;
+        let mut warnings = Warnings::default();
         loop {
             let index = self.replica.applied_index();
             let load = self.load();
@@ -35,8 +36,7 @@ impl Group {
             self.replica.feed.resize(memory.feed_bytes, memory.unread_feed_bytes);
             self.snapshots.resize_side_buffer(memory.side_buffer_bytes);
             self.bound_log(&disk, load.log_bytes);
-            self.batcher.memory.set_peer_capacity(self.peer_capacity());
-            has_warned = has_warned || self.warn_of_ceiling();
+            self.follow_voters(&mut warnings);
             sleep(BUSY_INTERVAL).await;
             _ = timeout(SECOND, self.replica.reached(index + 1)).await;
         }

@@ -53,6 +53,10 @@ impl Sizer {
         self.state.lock().sizing
     }
 
+    pub(super) fn resize_container(&self, container_bytes: Option<u64>) {
+        self.state.lock().sizing.container_bytes = container_bytes;
+    }
+
     /// Takes the present figures. The result lacks the limit and the flushes of the store.
     pub(super) fn measure(&self, wal: &Wal, data_bytes: u64, resident_bytes: u64) -> Load {
         let now = Instant::now();

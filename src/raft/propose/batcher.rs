@@ -20,7 +20,7 @@ use super::rounds::Waiting;
 use super::script_thread::ScriptThread;
 use crate::commands::{self, Census, Turns};
 use crate::model::limits::MAX_ROUND_BYTES;
-use crate::model::{Command, Fence, Operation, Principal, Query, Transaction};
+use crate::model::{Command, Fence, Principal, Query, Transaction};
 use crate::raft::apply::{LruSample, MemoryLimit};
 use crate::raft::proposal::{
     Budget, Caller, Evaluated, InFlight, ReplySender, Ticket, Wakeup, WriteOptions, wait_or_withdraw,
@@ -92,16 +92,13 @@ impl Batcher {
 
     /// Whether this node has the memory for a transaction.
     pub(crate) fn has_memory_for(&self, transaction: &Transaction) -> bool {
-        self.memory.admits(transaction, || self.budget.used_bytes())
+        self.memory.admits(transaction, self.term().is_some(), || self.budget.used_bytes())
     }
 
     /// The transaction that takes a cache back below its ceiling, if one is due.
     pub(crate) fn eviction(&self) -> Option<Transaction> {
-        let max_bytes = self.memory.eviction_target().filter(|_| self.disks.state() == Disks::Open)?;
-        Some(Transaction {
-            principal: Principal::Node,
-            ..Transaction::single(Operation::Evict { max_bytes }.into())
-        })
+        let operation = self.memory.eviction().filter(|_| self.disks.state() == Disks::Open)?;
+        Some(Transaction { principal: Principal::Node, ..Transaction::single(operation.into()) })
     }
 
     /// Whether writers must slow down.

@@ -190,7 +190,7 @@ impl Proposer<'_> {
             info: self.batcher.scripts.info.get().cloned(),
             at: in_flight.iter().map(|entry| entry.footprint.at).fold(self.time.now(), Ord::max),
             free_bytes: memory.free_bytes().saturating_sub(added_bytes),
-            ceiling_bytes: memory.effective_limit(),
+            ceiling: memory.effective_limits(),
             spare_bytes: memory.spare_bytes().saturating_sub(added_bytes),
             number: last_round.map_or_else(|| self.replica.read().registry().rounds, |last| last + 1),
             in_flight,

@@ -31,7 +31,7 @@ use crate::commands::{
 };
 use crate::model::limits::MAX_ROUND_BYTES;
 use crate::model::{
-    Base, Key, Level, Parameter, Principal, Round, Tag, Tags, Timestamp, Touch, Victims, codec,
+    Base, Ceiling, Key, Level, Parameter, Principal, Round, Tag, Tags, Timestamp, Touch, Victims, codec,
 };
 use crate::raft::apply::Replica;
 use crate::raft::peer::message::encode_replies;
@@ -74,8 +74,8 @@ pub(super) struct Plan {
     pub(super) at: Timestamp,
     /// The memory of this node, without the growth of the entries in flight.
     pub(super) free_bytes: u64,
-    /// The size at which a cache evicts for its container.
-    pub(super) ceiling_bytes: Option<u64>,
+    /// The sizes at which a cache evicts for its containers.
+    pub(super) ceiling: Option<Ceiling>,
     /// The memory that the view may take.
     pub(super) spare_bytes: u64,
     /// The entries that it overlaps.
@@ -263,8 +263,8 @@ impl Plan {
     /// Sets the limits of a new view. Returns its base, which counts unless it overlaps.
     fn prepare<'a>(&self, view: &mut View<'a>, store: &Store, forecaster: Forecaster<'a>) -> Base {
         view.spare_bytes = self.spare_bytes;
-        if let Some(ceiling) = self.ceiling_bytes {
-            view.lower_limit(store.settings().max_bytes.saturating_sub(ceiling));
+        if let Some(ceiling) = self.ceiling {
+            view.lower_limit(store.settings().max_bytes, ceiling);
         }
         if !self.in_flight.is_empty() {
             view.overlap(forecaster, self.in_flight.iter().any(|entry| entry.footprint.holds_pop));

@@ -2,6 +2,7 @@
 
 mod bodies;
 mod logs;
+mod memory;
 mod phase;
 mod shards;
 mod startup;

@@ -19,7 +19,6 @@ use crate::raft::{StatsReply, StatsRequest, StatsSample};
 use crate::service::context::Context;
 use crate::service::error::Error;
 use crate::service::kv::Kv;
-use crate::service::memory::CONNECTION_BYTES;
 use crate::service::shards::reply_of;
 use crate::service::stats::{MAX_POINTS, NO_HISTORY, Percentiles, Point, growth};
 
@@ -216,16 +215,6 @@ impl Gate {
             }
         }
         Ok(stats)
-    }
-
-    /// The memory in the buffers of clients: the budgets, the messages for subscribers, and the connections themselves.
-    pub(crate) fn client_bytes(&self) -> u64 {
-        let connections: u64 = self.traffic.lock().iter().map(|traffic| traffic.connections()).sum();
-        let pushes = self.kv().map_or(0, |kv| kv.subscriptions.pubsub_stats().queued_bytes);
-        self.memory().held_bytes()
-            + self.login_memory().held_bytes()
-            + pushes
-            + connections * CONNECTION_BYTES
     }
 
     pub(super) fn errors_by_code(&self) -> BTreeMap<String, u64> {

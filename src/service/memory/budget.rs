@@ -15,11 +15,24 @@ const MAX_LOGIN_BYTES: u64 = 32 << 20;
 /// A grant of more bytes than this is large.
 const LARGE_BYTES: u64 = 256 << 10;
 
+/// How near the process is to its memory limit.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Pressure {
+    #[default]
+    None,
+    /// No client may hold more than the budget.
+    High,
+    /// Writes or `last` keys would go next, so clients lose all memory that they can do without.
+    Severe,
+}
+
 /// Bounds the bytes of all requests and replies in memory. Clones name the same budget.
 #[derive(Clone)]
 pub struct MemoryBudget(Arc<Inner>);
 
 struct Inner {
+    /// The limit outside a container.
+    max_bytes: u64,
     pool: Mutex<Pool>,
     /// The queues for small and for large grants. Only the holder of a lock tries to get memory.
     queues: [tokio::sync::Mutex<()>; 2],
@@ -36,8 +49,7 @@ struct Pool {
     overdraft: u64,
     /// The lengths of the queues.
     waiting: [usize; 2],
-    /// Whether the process is near its memory limit.
-    is_under_pressure: bool,
+    pressure: Pressure,
 }
 
 /// The bytes that one client holds.
@@ -75,6 +87,7 @@ impl MemoryBudget {
     fn new(limit: u64) -> MemoryBudget {
         let pool = Mutex::new(Pool { limit, ..Pool::default() });
         MemoryBudget(Arc::new(Inner {
+            max_bytes: limit,
             pool,
             queues: Default::default(),
             released: Notify::new(),
@@ -87,18 +100,26 @@ impl MemoryBudget {
         MemoryBudget::new(MAX_LOGIN_BYTES)
     }
 
-    /// Lowers the budget to `bytes`.
+    /// Sets the budget to `bytes`, or to its maximum if that is less.
     pub(crate) fn fit(&self, bytes: u64) {
-        let mut pool = self.0.pool.lock();
-        pool.limit = pool.limit.min(bytes);
+        self.0.pool.lock().limit = self.0.max_bytes.min(bytes);
+        self.0.released.notify_waiters();
     }
 
-    /// Notes whether the process is near its memory limit.
-    pub(crate) fn set_pressure(&self, is_under_pressure: bool) {
-        self.0.pool.lock().is_under_pressure = is_under_pressure;
-        if is_under_pressure {
-            self.0.streams.shrink_to(self.limit_bytes());
+    /// Takes the pressure, and drops the readers of old versions for it.
+    pub(crate) fn set_pressure(&self, pressure: Pressure) {
+        self.0.pool.lock().pressure = pressure;
+        match pressure {
+            Pressure::None => {}
+            Pressure::High => self.0.streams.shrink_to(self.limit_bytes()),
+            Pressure::Severe => self.0.streams.shrink_to(0),
         }
+    }
+
+    /// The memory of the old versions that replies keep alive. They may share most of it with the store, so this counts
+    /// no more than pressure would leave them.
+    pub(crate) fn pinned_bytes(&self) -> u64 {
+        self.0.streams.replaced_bytes().min(self.limit_bytes())
     }
 
     /// The streamed replies in flight.
@@ -172,16 +193,18 @@ impl MemoryBudget {
     /// only when they are overwritten.
     pub(super) fn is_excessive(&self, grant: Grant) -> bool {
         let pool = self.0.pool.lock();
-        pool.is_under_pressure && grant.bytes > pool.limit
+        pool.pressure >= Pressure::High && grant.bytes > pool.limit
     }
 
-    /// Whether other clients need the memory of a grant. A large request never displaces a small one.
+    /// Whether the store or other clients need the memory of a grant. A large request never displaces a small one.
     pub(super) fn is_wanted(&self, grant: Grant) -> bool {
         let pool = self.0.pool.lock();
         let [small, large] = pool.waiting;
         let is_exhausted = pool.overdraft > 0 && pool.used > pool.limit / 2;
         let is_large = grant.is_overdraft || grant.bytes > LARGE_BYTES;
-        small > 0 || pool.used > pool.limit || is_large && (large > 0 || is_exhausted)
+        small > 0
+            || pool.used > pool.limit
+            || is_large && (large > 0 || is_exhausted || pool.pressure == Pressure::Severe)
     }
 }
 

@@ -18,5 +18,6 @@ mod budget;
 mod share;
 mod streams;
 
+pub(crate) use budget::Pressure;
 pub use budget::{MemoryBudget, Reservation};
 pub(crate) use share::{CONNECTION_BYTES, FREE_BYTES, FREE_STREAM_BYTES, Part, Share};

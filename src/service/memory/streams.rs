@@ -44,6 +44,13 @@ impl Streams {
         Reader { streams: self, id, evicted: version.evicted.clone() }
     }
 
+    /// The size of the replaced versions.
+    pub(super) fn replaced_bytes(&self) -> u64 {
+        let versions = self.0.lock();
+        let replaced = versions.values().filter(|version| version.is_replaced());
+        replaced.map(|version| version.tail.slice.retained().bytes).sum()
+    }
+
     /// Evicts readers until the replaced versions have at most `max_bytes`. Each counts in full, though it may still
     /// share elements with the store.
     pub(super) fn shrink_to(&self, max_bytes: u64) {

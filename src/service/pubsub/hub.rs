@@ -64,6 +64,19 @@ impl Hub {
         self.state.lock().routes.stats()
     }
 
+    /// Sizes the buffers for this memory budget of clients.
+    pub(crate) fn fit(&self, budget_bytes: u64) {
+        self.state.lock().routes.fit(budget_bytes);
+    }
+
+    /// Frees the tracked keys, if they take more than `bytes`. Their clients get one invalidation of all keys.
+    pub(crate) fn forget_tracked_keys_above(&self, bytes: usize) {
+        let routes = &mut self.state.lock().routes;
+        if routes.tracked.bytes() > bytes {
+            routes.flush();
+        }
+    }
+
     /// The names that have subscribers on this node.
     pub(crate) fn names(&self, scope: Scope) -> Vec<Bytes> {
         self.state.lock().routes.names(scope)

@@ -37,10 +37,10 @@ impl Listener {
     pub(crate) fn new(
         (hub, node): (Arc<Hub>, Node),
         (principal, mailbox): (Principal, Arc<Mailbox>),
-        max_queued_bytes: usize,
+        budget_bytes: u64,
         monitor: impl FnOnce() -> Registration,
     ) -> Listener {
-        hub.state.lock().routes.max_queued_bytes = max_queued_bytes;
+        hub.fit(budget_bytes);
         let permit = node.known_accounts(|accounts, now| accounts.rights(&principal, now).permit());
         let client = Client { mailbox, principal, permit, tracking: None, is_own_shard_only: false };
         let id = hub.join(&node, client, monitor);

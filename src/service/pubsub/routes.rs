@@ -35,6 +35,7 @@ pub(crate) struct PubSubStats {
     pub(crate) subscribers: usize,
     pub(crate) trackers: usize,
     pub(crate) tracked_keys: usize,
+    pub(crate) tracked_bytes: u64,
     /// Messages and invalidations that were queued for a client.
     pub(crate) pushes: u64,
     /// Clients that were closed because they read too slowly.
@@ -60,8 +61,9 @@ pub(super) struct Routes {
     /// The names whose counts the leader does not have.
     unreported: BTreeSet<(Scope, Bytes)>,
     queued_bytes: Arc<AtomicUsize>,
-    /// Memory for the pushes of all clients. Beyond it, the client with the largest backlog is closed.
-    pub(super) max_queued_bytes: usize,
+    /// Memory for the pushes of all clients, and as much again for tracked keys. Beyond it, the client with the largest
+    /// backlog is closed, or keys are invalidated although they have not changed.
+    max_bytes: usize,
     pushes: u64,
     slow_clients: u64,
 }
@@ -134,6 +136,7 @@ impl Routes {
             subscribers: self.subscription_counts.len(),
             trackers: self.clients.values().filter(|client| client.tracking.is_some()).count(),
             tracked_keys: self.tracked.key_count(),
+            tracked_bytes: self.tracked.bytes() as u64,
             pushes: self.pushes,
             slow_clients: self.slow_clients,
             queued_bytes: self.queued_bytes.load(Ordering::Relaxed) as u64,
@@ -220,9 +223,17 @@ impl Routes {
         self.clients.values().any(|client| client.tracking.is_some())
     }
 
+    /// Takes the memory budget of clients. Pushes and tracked keys get half of that size each.
+    pub(super) fn fit(&mut self, budget_bytes: u64) {
+        self.max_bytes = (budget_bytes / 2) as usize;
+        if self.tracked.bytes() > self.max_bytes {
+            self.flush();
+        }
+    }
+
     /// Invalidates keys until the others fit into their memory.
     pub(super) fn shed_tracked_keys(&mut self) {
-        while let Some(key) = self.tracked.excess() {
+        while let Some(key) = self.tracked.excess(self.max_bytes) {
             let clients = self.tracked.take_key(&key);
             self.invalidate(&key, &clients, 0);
         }
@@ -281,7 +292,7 @@ impl Routes {
             }
         }
         drop(push);
-        while self.queued_bytes.load(Ordering::Relaxed) > self.max_queued_bytes {
+        while self.queued_bytes.load(Ordering::Relaxed) > self.max_bytes {
             let backlogs = self.clients.iter().map(|(id, client)| (client.mailbox.backlog(), *id));
             let Some((1.., slowest)) = backlogs.max() else { break };
             self.close_slow(slowest);

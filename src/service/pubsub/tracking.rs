@@ -4,9 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 
-/// Memory for tracked keys. Beyond it, keys are invalidated although they have not changed.
-const MAX_TRACKED_BYTES: usize = 64 << 20;
-
 /// The memory of a key beside its name, and of each of its clients.
 const KEY_BYTES: usize = 160;
 const CLIENT_BYTES: usize = 16;
@@ -26,6 +23,11 @@ pub(super) struct Tracked {
 impl Tracked {
     pub(super) fn key_count(&self) -> usize {
         self.keys.len()
+    }
+
+    /// The memory of the keys.
+    pub(super) fn bytes(&self) -> usize {
+        self.bytes
     }
 
     pub(super) fn keys(&self) -> impl Iterator<Item = &Bytes> {
@@ -52,9 +54,9 @@ impl Tracked {
         others.for_each(|other| self.add_key(key, other));
     }
 
-    /// A key that has to be invalidated, if the keys take too much memory.
-    pub(super) fn excess(&mut self) -> Option<Bytes> {
-        if self.bytes <= MAX_TRACKED_BYTES {
+    /// A key that has to be invalidated, if the keys take more than `max_bytes`.
+    pub(super) fn excess(&mut self, max_bytes: usize) -> Option<Bytes> {
+        if self.bytes <= max_bytes {
             return None;
         }
         let next = self.keys.range(self.displaced.clone()..).next().or(self.keys.first_key_value());

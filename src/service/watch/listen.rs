@@ -42,8 +42,7 @@ impl Subscriptions {
         .await
     }
 
-    /// Adds a connection to the hub, after [`Subscriptions::prepare_listening`]. All pushes together may take half as much memory as
-    /// `budget` has.
+    /// Adds a connection to the hub, after [`Subscriptions::prepare_listening`]. `budget` sizes its buffers.
     pub(crate) fn listen(
         &self,
         principal: Principal,
@@ -51,11 +50,10 @@ impl Subscriptions {
         budget: &MemoryBudget,
     ) -> Listener {
         let monitor = || self.watchers.monitor(&self.node, self.config.accounts.max_stale);
-        let max_queued_bytes = (budget.limit_bytes() / 2) as usize;
         Listener::new(
             (Arc::clone(&self.hub), self.node.clone()),
             (principal, mailbox),
-            max_queued_bytes,
+            budget.limit_bytes(),
             monitor,
         )
     }

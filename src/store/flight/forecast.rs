@@ -57,7 +57,7 @@ impl Store {
     /// Whether evictions could free a tenth of each limit. A round of a fuller store must judge the space exactly.
     pub(crate) fn has_headroom(&self) -> bool {
         let need = Need::over(self.databases.totals(), self.targets(&self.settings).with_headroom());
-        need.is_within(self.evictable())
+        need.is_within(self.evictable(Class::Last))
     }
 
     /// Whether a round with these premises may apply now.

@@ -4,8 +4,8 @@ use proptest::prelude::*;
 
 use super::*;
 use crate::model::{
-    Command, Condition, Database, Eviction, EvictionRules, Expiry, Level, Operation, Outcome, Policy, Reason,
-    RegistryChange, Settings, SettingsChange, Swap, Transaction, Ttl,
+    Ceiling, Command, Condition, Database, Eviction, EvictionRules, Expiry, Level, Operation, Outcome,
+    Policy, Reason, RegistryChange, Settings, SettingsChange, Swap, Transaction, Ttl,
 };
 use crate::store::tests::{Step, all_keys, config, evaluate, key, load, rounds, settings, store_at, write};
 use crate::store::{Limits, Loader, Prebuilt, Walk};
@@ -247,6 +247,37 @@ proptest! {
             }
             prop_assert_eq!(keys(&store), counts);
         }
+    }
+}
+
+/// Goal: whatever share the `last` keys have, each ceiling takes only its own class, and the normal keys first.
+#[test]
+fn a_container_takes_last_keys_only_after_all_normal_ones() {
+    for policy in evicting() {
+        let mut store = limited(0, policy, "never prefix=a, last prefix=b");
+        run(&mut store, Command::Raise(Level::LAST_RESORT));
+        run(
+            &mut store,
+            Command::Configure(SettingsChange { max_bytes: Some(1 << 20), ..SettingsChange::default() }),
+        );
+        for (prefix, count) in [("a", 20), ("b", 200), ("c", 20)] {
+            fill(&mut store, prefix, count);
+        }
+        let mut shrink = |normal_bytes: fn(u64) -> u64, last_bytes: fn(u64) -> u64| {
+            let bytes = store.bytes();
+            run(
+                &mut store,
+                Operation::Shrink(Ceiling {
+                    normal_bytes: normal_bytes(bytes),
+                    last_bytes: last_bytes(bytes),
+                }),
+            );
+            keys(&store)
+        };
+        assert_eq!(shrink(|bytes| bytes - 1, |_| 0), [19, 200, 20], "{policy:?}");
+        assert_eq!(shrink(|_| 0, |bytes| bytes), [0, 200, 20], "{policy:?}");
+        assert_eq!(shrink(|_| 0, |bytes| bytes - 1), [0, 199, 20], "{policy:?}");
+        assert_eq!(shrink(|_| 0, |_| 0), [0, 0, 20], "{policy:?}");
     }
 }
 

@@ -323,6 +323,15 @@ fn operations_of_level_7_are_encoded_as_their_golden_file_says() {
     assert_eq!(lines.concat(), include_str!("../../../tests/golden/level-7.txt"));
 }
 
+#[test]
+fn operations_of_level_8_are_encoded_as_their_golden_file_says() {
+    let operation = Operation::Shrink(crate::model::Ceiling { normal_bytes: 7_000, last_bytes: u64::MAX });
+    let transactions = vec![Transaction::single(operation.into())];
+    let entry = LogEntry { level: Level::LAST_RESORT, at: Timestamp(1), touches: Vec::new(), transactions };
+    assert_eq!(decode(&encode(&entry)).as_ref(), Ok(&entry));
+    assert_eq!(format!("{:x}\n", encode(&entry)), include_str!("../../../tests/golden/level-8.txt"));
+}
+
 /// Two shards after the move, and the catalogs that propose and adopt a rule for the keys with `q`.
 fn pair_at_rest() -> ([Store; 2], [Arc<Catalog>; 2]) {
     let (mut source, mut target) = pair();

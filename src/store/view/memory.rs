@@ -2,8 +2,8 @@
 
 use super::entry::Fault;
 use super::state::View;
-use crate::model::Level;
 use crate::model::limits::{MAX_RESULT_BYTES, MAX_ROUND_BYTES, MAX_STAGED_BYTES, MAX_TRANSACTION_BYTES};
+use crate::model::{Ceiling, Class, Key, Level, Mutation};
 
 /// The memory of an open key, with its place in the map.
 const OPENED_BYTES: usize = 400;
@@ -30,10 +30,30 @@ impl View<'_> {
         self.check_growth(0).map_err(|fault| self.fail(fault))
     }
 
-    /// Judges the space of a new round as if the limit of the store were lower by `bytes`.
-    pub(crate) fn lower_limit(&mut self, bytes: u64) {
-        self.space.lower(bytes);
-        self.stored_space.lower(bytes);
+    /// Judges the space of a new round by a ceiling below `max_bytes`, the limit of the store.
+    pub(crate) fn lower_limit(&mut self, max_bytes: u64, ceiling: Ceiling) {
+        self.space.lower(max_bytes, ceiling);
+        self.stored_space.lower(max_bytes, ceiling);
+    }
+
+    /// Whether the ceiling lets the finished unit grow the store.
+    pub(super) fn fits_below_ceiling(&self) -> bool {
+        let Some(ceiling) = self.space.ceiling.filter(|_| self.level >= Level::LAST_RESORT) else {
+            return true;
+        };
+        let mut keys = self.mutations[self.mark.mutations..].iter().flat_map(Mutation::keys);
+        !self.space.displaces_last_keys()
+            || ceiling.lets_last_keys_go() && !keys.any(|key| self.is_normal(key))
+    }
+
+    /// Whether an open key is present, and gets the class `normal`.
+    fn is_normal(&self, key: &Key) -> bool {
+        let entry = self.keys.get(key).and_then(|opened| opened.entry(self.now));
+        entry.zip(self.registry.as_ref()).is_some_and(|(entry, registry)| {
+            let rules = registry.eviction_rules();
+            rules.class(key.database(), key.as_bytes(), entry.kind(), entry.deadline.is_some())
+                == Class::Normal
+        })
     }
 
     /// Aborts a unit that has used up the spare memory outside the view.

@@ -1,7 +1,7 @@
 //! Predicts whether the store can make room for the changes of a view.
 
 use super::entry::Stored;
-use crate::model::{Class, Database, Eviction, Key, Timestamp, Victims};
+use crate::model::{Ceiling, Class, Database, Eviction, Key, Timestamp, Victims};
 use crate::store::keyspace::Totals;
 use crate::store::limits::{Limits, Need};
 
@@ -29,6 +29,8 @@ pub(crate) struct Space {
     pub(crate) never: Totals,
     /// The stored keys of the class `last` that count as evictable.
     pub(crate) evictable_last: Totals,
+    /// Present if containers hold the store below its limit.
+    pub(crate) ceiling: Option<Ceiling>,
 }
 
 impl Space {
@@ -39,10 +41,11 @@ impl Space {
         self.targets = self.targets.less(held);
     }
 
-    /// Lowers the limit in bytes by this much.
-    pub(super) fn lower(&mut self, bytes: u64) {
-        self.targets = self.targets.less(bytes);
-        self.limits = Some(self.targets);
+    /// Lowers the limit in bytes from `max_bytes` to a ceiling.
+    pub(super) fn lower(&mut self, max_bytes: u64, ceiling: Ceiling) {
+        self.limits = Some(self.targets.less(max_bytes.saturating_sub(ceiling.last_bytes)));
+        self.targets = self.targets.less(max_bytes.saturating_sub(ceiling.normal_bytes));
+        self.ceiling = Some(ceiling);
         // The store is often above this limit, and a key that grew into that excess would be evicted next.
         self.has_reserve = true;
     }
@@ -73,6 +76,10 @@ impl Space {
             let evictable = &mut self.evictable[key.database().index()];
             evictable.bytes = evictable.bytes.saturating_sub(stored.entry.cost(key));
             evictable.keys = evictable.keys.saturating_sub(1);
+            if stored.class == Class::Last {
+                self.evictable_last =
+                    excess(self.evictable_last, Totals { bytes: stored.entry.cost(key), keys: 1 });
+            }
         }
     }
 
@@ -96,6 +103,11 @@ impl Space {
     /// The totals that remain if apply removes every entry that it may.
     pub(super) fn kept(&self) -> Totals {
         excess(self.all(), self.evictable.into_iter().sum())
+    }
+
+    /// Whether the store stays above its target even without its normal keys.
+    pub(super) fn displaces_last_keys(&self) -> bool {
+        self.kept().bytes + self.evictable_last.bytes > self.targets.max_bytes
     }
 
     /// Whether apply removes only `victims` for a unit that began with the totals `before`. `stored` is the space at the

@@ -7,7 +7,7 @@ use super::members::without;
 use super::page::render;
 use super::settings::SettingsForm;
 use crate::model::NodeId;
-use crate::service::Error;
+use crate::service::{Error, Kv};
 use crate::ui::context::Context;
 use crate::ui::frame::{Frame, Section, page, see_other};
 use crate::ui::health::{Names, Tone};
@@ -87,11 +87,7 @@ pub(in crate::ui) async fn configure(context: &Context, visit: &Visit) -> Result
         return render(context, visit, Some(Notice::new(Tone::Good, "Nothing to change", "")), None).await;
     }
     match kv.settings.change(&visit.caller, assignments).await {
-        Ok(()) => {
-            let text =
-                "The settings apply to all members. After a limit is lowered, keys are evicted in steps.";
-            render(context, visit, Some(Notice::new(Tone::Good, "Saved", text)), None).await
-        }
+        Ok(()) => render(context, visit, Some(saved(kv, visit).await), None).await,
         Err(error) => render(context, visit, Some(Notice::of_write(&error)), Some(typed)).await,
     }
 }
@@ -117,4 +113,23 @@ async fn tell(
         Err(error) => Notice::of_write(&error),
     };
     render(context, visit, Some(notice), None).await
+}
+
+/// The notice after a change of the settings. A new limit may not fit the container of a member.
+async fn saved(kv: &Kv, visit: &Visit) -> Notice {
+    let warning =
+        kv.members.cluster_with_latencies(&visit.principal).await.ok().and_then(|(view, latencies)| {
+            let names = Names::of(&view.cluster);
+            latencies.iter().find_map(|(node, latency)| {
+                Some(format!("{}: {}.", names.of_node(*node), latency.warning.as_ref()?))
+            })
+        });
+    match warning {
+        Some(warning) => Notice::warning("Saved, but a member needs attention", warning),
+        None => Notice::new(
+            Tone::Good,
+            "Saved",
+            "The settings apply to all members. After a limit is lowered, keys are evicted in steps.",
+        ),
+    }
 }

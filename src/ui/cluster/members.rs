@@ -36,7 +36,7 @@ pub(super) fn members(view: &ClusterView, latencies: &Latencies) -> Vec<Member> 
 }
 
 fn shown(member: &MemberStatus, view: &ClusterView, latencies: &Latencies, names: &Names) -> Member {
-    let Latency { sync_us, round_trip_us, warning, .. } =
+    let Latency { sync_us, round_trip_us, warning, is_slow } =
         latencies.get(&member.node).cloned().unwrap_or_default();
     let (last, leader) = (view.cluster.last_log_index, view.node.leader);
     let state = MemberState::of(member, last);
@@ -58,7 +58,8 @@ fn shown(member: &MemberStatus, view: &ClusterView, latencies: &Latencies, names
             _ => Tone::Bad,
         },
         state: match state {
-            MemberState::Ok if warning.is_some() => "slow",
+            MemberState::Ok if is_slow => "slow",
+            MemberState::Ok if warning.is_some() => "warning",
             MemberState::Ok => "ok",
             MemberState::Silent => "not responding",
             MemberState::Full => "disk full",

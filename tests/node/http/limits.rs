@@ -420,6 +420,25 @@ fn a_lack_of_descriptors_is_waited_out() {
     assert!(warnings < 40, "{warnings} tries");
 }
 
+/// Goal: HTTP and Redis clients together cannot take the files of the log.
+#[test]
+fn both_protocols_share_the_spare_files() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let mut command = Command::new("sh");
+    command.args(["-c", "ulimit -n 100 && exec \"$0\" \"$@\"", PROGRAM]);
+    let mut node =
+        Node::try_start(command, directory.path(), &[("resp.listen", "127.0.0.1:0")]).expect("it starts");
+    let addresses = [node.redis_address(), node.address()];
+    let many = Vec::from_iter(
+        addresses.iter().flat_map(|address| (0..60).map(move |_| TcpStream::connect(address))),
+    );
+    assert_eq!(node.put("/v1/kv/k", b"v").status, 201);
+    // A snapshot opens new files.
+    assert!(node.client(&["compact"]).status.success());
+    drop(many);
+    assert!(!node.terminate().said.contains("cannot accept connections"));
+}
+
 /// Goal: where the system allows few open files, connections are limited to leave the log its own.
 #[test]
 fn connections_leave_the_log_its_files() {

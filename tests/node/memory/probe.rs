@@ -6,7 +6,7 @@ use tempfile::TempDir;
 
 use crate::harness::link::Link;
 use crate::harness::require::skip;
-use crate::harness::{Node, PROGRAM};
+use crate::harness::{Node, PROGRAM, eventually};
 
 pub(super) const MIB: usize = 1 << 20;
 
@@ -65,6 +65,24 @@ pub(super) fn limited(bytes: usize) -> Option<Command> {
         return None;
     }
     Some(command(PROGRAM))
+}
+
+/// Writes a file of the control group of a [`limited`] node, for both versions.
+pub(super) fn write_group(node: &Node, [two, one]: [&str; 2], text: &str) {
+    for file in [two.to_owned(), format!("memory/{one}")] {
+        let path = format!("/proc/{}/root/sys/fs/cgroup/{file}", node.id());
+        // The node never reads a file that is half written.
+        std::fs::write(format!("{path}.new"), text).expect("the group has a directory");
+        std::fs::rename(format!("{path}.new"), path).expect("it is renamed");
+    }
+}
+
+/// Changes the limit of a [`limited`] node, and waits until it has noticed.
+pub(super) fn resize(node: &mut Node, bytes: usize) {
+    write_group(node, ["memory.max", "memory.limit_in_bytes"], &bytes.to_string());
+    eventually("the node sees the limit", || {
+        node.said().contains(&format!("\"limit_bytes\":{bytes},\"old_bytes")).then_some(())
+    });
 }
 
 /// The peak of the memory that the kernel cannot reclaim. It omits the pages of the program, 60 MiB in a debug build.

@@ -18,7 +18,7 @@ fn admin(server: &Server, line: &str) -> String {
 }
 
 /// A member accepts connections before it has stored its settings, but is not ready until then.
-fn start_ready(server: &mut Server, flags: &[&str]) {
+pub(super) fn start_ready(server: &mut Server, flags: &[&str]) {
     let ops = free_port();
     server.set("KVORUM_OPS__LISTEN", ops);
     server.start(flags);

@@ -7,6 +7,7 @@ mod commands;
 mod data;
 mod directives;
 mod dumps;
+mod flags;
 mod histories;
 mod loading;
 mod reload;

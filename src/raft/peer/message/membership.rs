@@ -247,6 +247,11 @@ pub(crate) struct MemberOverview {
     pub(crate) round_trip_us: Option<u64>,
     #[prost(bool, tag = "16")]
     pub(crate) has_foreign_files: bool,
+    /// As in its report.
+    #[prost(uint64, optional, tag = "17")]
+    pub(crate) capacity_bytes: Option<u64>,
+    #[prost(uint64, optional, tag = "18")]
+    pub(crate) advised_bytes: Option<u64>,
 }
 
 /// The leader tells the receiver that its state is wrong.

@@ -188,6 +188,12 @@ pub(crate) struct Report {
     pub(crate) has_hung_disk: bool,
     #[prost(bool, tag = "15")]
     pub(crate) has_foreign_files: bool,
+    /// As `capacity_bytes`, if no other process were in its container.
+    #[prost(uint64, optional, tag = "16")]
+    pub(crate) sole_capacity_bytes: Option<u64>,
+    /// The highest limit of the store that suits its container; missing without a container.
+    #[prost(uint64, optional, tag = "17")]
+    pub(crate) advised_bytes: Option<u64>,
 }
 
 /// The hash of a member's state after an entry.

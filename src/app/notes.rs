@@ -1,0 +1,145 @@
+//! What a start takes over from the last run: the flags that it has applied, and the limit of its store.
+//!
+//! The members of a cluster share their settings, but each has its own flags. A member therefore applies only the flags
+//! that have changed since its last start. Otherwise any restart would undo the change of an admin.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::open::Opened;
+use super::retry::settle;
+use super::setup::Setup;
+use crate::boxed::spawn_blocking;
+use crate::clock::ticks;
+use crate::disk::Real;
+use crate::model::{Assignment, Storage};
+use crate::raft::{FIRST_NODE, Node, Notes};
+use crate::service::Kv;
+
+/// How often the limit of the store is compared with its note.
+const LIMIT_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Values by the labels of their settings.
+type Record = BTreeMap<String, String>;
+
+/// The cluster settings in the flags and directives of `redis-server`.
+pub(super) struct Flags {
+    notes: Notes,
+    /// Those that this start applies, and the others.
+    due: Vec<Assignment>,
+    skipped: Vec<Assignment>,
+    /// The value that each flag had when it was last applied, and the copy of that in the directory.
+    applied: Record,
+    saved: Option<Record>,
+}
+
+impl Flags {
+    /// `None` unless the node runs as `redis-server`.
+    pub(super) fn new(opened: &Opened) -> Option<Flags> {
+        let setup = &opened.setup;
+        let all = &setup.redis.as_ref()?.assignments;
+        let notes = Notes::new(Arc::new(Real), &setup.config.data_dir);
+        let saved = notes.flags();
+        let is_founder =
+            !setup.is_single_redis() && opened.is_new && opened.node.status().node.0 == FIRST_NODE;
+        let mut applied = match &saved {
+            Some(saved) => saved.clone(),
+            None if is_founder => begin_record(opened, all, &notes),
+            None => record(all.iter()),
+        };
+        applied.retain(|label, _| all.iter().any(|(setting, _)| setting.label() == label));
+        let has_changed = |(setting, value): &Assignment| {
+            setup.is_single_redis() || applied.get(setting.label()) != Some(&value.to_string())
+        };
+        // A change of `redeliver-pops` clears the prefixes.
+        let clears_prefixes =
+            all.iter().any(|flag| matches!(flag.0.storage, Storage::Redelivery) && has_changed(flag));
+        let (due, skipped) = all.iter().cloned().partition(|flag| {
+            has_changed(flag) || clears_prefixes && matches!(flag.0.storage, Storage::RedeliveryPrefixes)
+        });
+        Some(Flags { notes, due, skipped, applied, saved })
+    }
+
+    /// Stores the flags that are due, and records that. A repeat does only the rest. Waits for a quorum.
+    pub(super) async fn apply(&mut self, kv: &Kv) -> Result<(), String> {
+        let mut result = Ok(());
+        // A setting that needs a higher level fails again and again, and must not make the limits due at each start.
+        for is_in_registry in [false, true] {
+            let part = Vec::from_iter(
+                self.due.extract_if(.., |(setting, _)| setting.is_in_registry() == is_in_registry),
+            );
+            match settle(|| kv.settings.configure(&part)).await {
+                Ok(()) => self.applied.extend(record(part.iter())),
+                Err(error) => {
+                    self.due.extend(part);
+                    result = Err(error);
+                }
+            }
+        }
+        self.log_skipped(kv);
+        result.and(self.save().await)
+    }
+
+    /// Names the limits that the cluster has instead of the flags.
+    fn log_skipped(&mut self, kv: &Kv) {
+        for (setting, flag) in self.skipped.drain(..).filter(|(setting, _)| !setting.is_in_registry()) {
+            let value = kv.settings.value(setting);
+            if value != flag {
+                tracing::warn!(
+                    setting = setting.redis_names.first().copied().unwrap_or(setting.label()),
+                    %value,
+                    %flag,
+                    "the cluster keeps its setting, because a member applies only the flags that have changed since its last start; use CONFIG SET"
+                );
+            }
+        }
+    }
+
+    async fn save(&mut self) -> Result<(), String> {
+        if self.saved.as_ref() == Some(&self.applied) {
+            return Ok(());
+        }
+        let notes = self.notes.clone();
+        let applied = self.applied.clone();
+        let saved =
+            spawn_blocking(move || notes.save_flags(applied)).await.map_err(|panic| panic.to_string())?;
+        saved.map_err(|error| format!("flags.json: {error}"))?;
+        self.saved = Some(self.applied.clone());
+        Ok(())
+    }
+}
+
+/// The record of the node that creates a cluster: all its flags are due, also if this start ends before it has a quorum.
+/// A backup brings its own limits, and without one the flags have seeded them.
+fn begin_record(opened: &Opened, all: &[Assignment], notes: &Notes) -> Record {
+    let first = record(all.iter().filter(|(setting, _)| opened.may_restore && !setting.is_in_registry()));
+    // `Flags::save` reports a directory that takes no note.
+    _ = notes.save_flags(first.clone());
+    first
+}
+
+fn record<'a>(flags: impl Iterator<Item = &'a Assignment>) -> Record {
+    flags.map(|(setting, value)| (setting.label().to_owned(), value.to_string())).collect()
+}
+
+/// Notes each change of the store's limit, because the next start sizes its threads before it has a store.
+pub(super) async fn note_limit(node: Node, setup: Setup, stopped: impl Future<Output = ()>) {
+    let notes = Notes::new(Arc::new(Real), &setup.config.data_dir);
+    let mut noted_bytes = setup.noted_max_bytes.unwrap_or(setup.config.seed.max_bytes);
+    let mut ticks = ticks(LIMIT_INTERVAL);
+    let mut stopped = std::pin::pin!(stopped);
+    let mut is_running = true;
+    while is_running {
+        tokio::select! {
+            () = &mut stopped => is_running = false,
+            _ = ticks.tick() => {}
+        }
+        let Some(max_bytes) = node.max_bytes().filter(|bytes| *bytes != noted_bytes) else { continue };
+        let notes = notes.clone();
+        // A full disk has its own warnings, and the next tick tries again.
+        if let Ok(Ok(())) = spawn_blocking(move || notes.save_max_bytes(max_bytes)).await {
+            noted_bytes = max_bytes;
+        }
+    }
+}

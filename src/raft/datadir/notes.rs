@@ -1,0 +1,71 @@
+//! [`Notes`]: facts of the last run that a start needs before it has a store, or that no other member shares.
+//!
+//! ```text
+//! data/flags.json   {format, flags}       the cluster settings in the flags of `redis-server`, as last applied
+//! data/limit.json   {format, max_bytes}   the limit of the store, if it has ever differed from the configured one
+//! ```
+//!
+//! A node can do without them, so an unreadable note counts as absent.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::path::Path;
+use std::sync::Arc;
+
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+use super::identity::{Directory, FORMAT};
+use crate::disk::Disk;
+use crate::raft::OpenError;
+
+const FLAGS: &str = "flags.json";
+const LIMIT: &str = "limit.json";
+
+#[derive(Serialize, Deserialize)]
+struct FlagsFile {
+    format: u32,
+    flags: BTreeMap<String, String>,
+}
+
+#[derive(Serialize, Deserialize)]
+struct LimitFile {
+    format: u32,
+    max_bytes: u64,
+}
+
+/// The notes of a data directory. All methods block.
+#[derive(Clone)]
+pub(crate) struct Notes(Directory);
+
+impl Notes {
+    pub(crate) fn new(disk: Arc<dyn Disk>, data_dir: &Path) -> Notes {
+        Notes(Directory::new(disk, data_dir))
+    }
+
+    /// The values by the names of their settings.
+    pub(crate) fn flags(&self) -> Option<BTreeMap<String, String>> {
+        self.read::<FlagsFile>(FLAGS).map(|file| file.flags)
+    }
+
+    pub(crate) fn save_flags(&self, flags: BTreeMap<String, String>) -> io::Result<()> {
+        self.0.try_write(FLAGS, &FlagsFile { format: FORMAT, flags })
+    }
+
+    pub(crate) fn max_bytes(&self) -> Option<u64> {
+        self.read::<LimitFile>(LIMIT).map(|file| file.max_bytes)
+    }
+
+    pub(crate) fn save_max_bytes(&self, max_bytes: u64) -> io::Result<()> {
+        self.0.try_write(LIMIT, &LimitFile { format: FORMAT, max_bytes })
+    }
+
+    fn read<T: DeserializeOwned>(&self, name: &str) -> Option<T> {
+        let note = self.0.read(name);
+        // The start itself reports a directory that cannot be read.
+        if let Err(error @ OpenError::Damaged { .. }) = &note {
+            tracing::warn!(%error, "ignoring {name}: it is corrupt");
+        }
+        note.ok()?
+    }
+}
