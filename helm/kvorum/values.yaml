@@ -417,6 +417,8 @@ overrides: {}
 settingsJob:
   # Run a job that applies `store.*`, except `store.evictionRules`, to the running cluster after each install and upgrade
   enabled: true
+  # Let an install on the volumes of an earlier release evict keys, or replace the policy `noeviction`. Otherwise it fails
+  allowEviction: false
 
 maintenance:
   # Pods that enter maintenance mode at their next start: they mount their volumes and run no node

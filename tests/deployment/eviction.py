@@ -7,11 +7,13 @@ import json
 import os
 import subprocess
 import sys
+import tempfile
 import tomllib
 
 import yaml
 
-from chart import CHART, ROOT, SOUND, containers_of, pods_of, render
+import api_server
+from chart import CHART, NAMESPACE, ROOT, SOUND, containers_of, helm, pods_of, render
 
 RULES, REDELIVER = "KVORUM_EVICTION_RULES", "KVORUM_REDELIVER_POPS"
 PREFIXES = "KVORUM_REDELIVER_PREFIXES"
@@ -88,6 +90,41 @@ def check_running_nodes():
     assert store_section(release(eviction="allkeys-random"))["eviction"] == "allkeys-random"
 
 
+def online(command, *flags, objects=(), **values):
+    """The output of a Helm command that asks a cluster with these objects."""
+    with api_server.namespace_with(NAMESPACE, objects) as kubeconfig, tempfile.NamedTemporaryFile("w") as file:
+        print(kubeconfig, file=file, flush=True)
+        flags += ("--dry-run=server", "--kubeconfig", file.name)
+        return helm(command, "kvorum", CHART, *flags, values=SOUND | values)
+
+
+def check_reinstall():
+    """Goal: an install keeps the keys of each shard, and so does the attempt after its failure. Upgrades do not ask."""
+    failed = {"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": "kvorum-keep-keys-of-volumes"}}
+
+    def keeps(*flags, **values):
+        parts = filter(None, yaml.safe_load_all(online("template", *flags, **values)))
+        pods = pods_of({(part["kind"], part["metadata"]["name"]): part for part in parts})
+        variables = [variable for _, pod in pods for one in containers_of(pod) for variable in one.get("env", [])]
+        return [variable["value"] for variable in variables if variable["name"] == "KVORUM_KEEP_KEYS"]
+
+    assert keeps(shards=2) == ["true", "true"]
+    assert keeps(settingsJob={"allowEviction": True}) == ["false"]
+    assert keeps("--is-upgrade") == []
+    assert keeps("--is-upgrade", objects=[failed]) == ["true"]
+    assert "KVORUM_KEEP_KEYS" not in str(release())
+
+
+def check_size_warnings():
+    """Goal: the notes name a request or a volume that is too small for the store, with the size that it needs."""
+    large = {"store": {"maxBytes": "4GiB"}, "resources": {"limits": {"memory": "6Gi"}}}
+    notes = online("install", **large)
+    assert "a full node takes 4544Mi" in notes and "takes up to 18Gi" in notes
+    large["resources"]["requests"] = {"memory": "6Gi"}
+    for values in ({}, large | {"persistence": {"size": "18Gi"}}, large | {"persistence": {"size": "1Pi"}}):
+        assert "WARNING" not in online("install", **values).split("NOTES:")[1]
+
+
 def composed(variables, service="kvorum-1"):
     """The environment of a service, when the shell has these variables."""
     shell = {name: value for name, value in os.environ.items() if name not in (RULES, REDELIVER, PREFIXES)}
@@ -108,7 +145,10 @@ def check_compose():
 
 
 CHECKS = {
-    "chart": [check_rules, check_redelivery, check_announcement, check_prefixes, check_running_nodes],
+    "chart": [
+        check_rules, check_redelivery, check_announcement, check_prefixes, check_running_nodes,
+        check_reinstall, check_size_warnings,
+    ],
     "compose": [check_compose],
 }
 

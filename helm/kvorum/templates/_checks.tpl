@@ -102,25 +102,50 @@ Beside its keys, a node needs memory for the side buffer of a snapshot, recent l
 and the process itself. With default buffers that is 448Mi. A smaller store may take half of the limit, as in a node without
 `store.max_bytes`.
 */}}
-{{- define "kvorum.checkMemory" -}}
-{{- $limit := dig "limits" "memory" "" (.Values.resources | default dict) -}}
-{{- if $limit -}}
+{{- define "kvorum.memoryOverhead" -}}
 {{- $sideBuffer := dig "snapshot" "side_buffer_bytes" "256MiB" .Values.config -}}
 {{- $cache := dig "wal" "cache_bytes" "16MiB" .Values.config -}}
 {{- $beside := add (include "kvorum.bytes" $sideBuffer | int64) (include "kvorum.bytes" $cache | int64) (mul 176 1048576) -}}
-{{- $store := include "kvorum.bytes" .Values.store.maxBytes | int64 -}}
 {{- $aboveDefault := sub $beside (mul 448 1048576) | max 0 -}}
-{{- $beside = max $store (mul 128 1048576) | add $aboveDefault | min $beside -}}
-{{- $needed := add $store $beside -}}
+{{- max (include "kvorum.bytes" .Values.store.maxBytes | int64) (mul 128 1048576) | add $aboveDefault | min $beside -}}
+{{- end -}}
+
+{{- define "kvorum.checkMemory" -}}
+{{- $limit := dig "limits" "memory" "" (.Values.resources | default dict) -}}
+{{- if $limit -}}
+{{- $beside := include "kvorum.memoryOverhead" . | int64 -}}
+{{- $needed := add (include "kvorum.bytes" .Values.store.maxBytes | int64) $beside -}}
 {{- if gt $needed (include "kvorum.bytes" $limit | int64) -}}
 {{- fail (printf "resources.limits.memory: set at least %dMi, which is store.maxBytes plus %dMi of overhead, or set a smaller store.maxBytes" (div (add $needed 1048575) 1048576) (div $beside 1048576)) -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}
 
+{{/*
+Warnings for the notes about a request or a volume that is too small for a full store. The volume holds the log and two snapshots,
+a third snapshot while that is written, and the undo window.
+*/}}
+{{- define "kvorum.sizeWarnings" -}}
+{{- $store := include "kvorum.bytes" .Values.store.maxBytes | int64 -}}
+{{- $memory := add $store (include "kvorum.memoryOverhead" . | int64) -}}
+{{- $request := dig "requests" "memory" "" (.Values.resources | default dict) -}}
+{{- /* Kubernetes has further notations, which must not fail. */}}
+{{- $known := "^[0-9.]+([kKMGT]i?)?$" -}}
+{{- if and $store (regexMatch $known (toString $request)) (gt $memory (include "kvorum.bytes" $request | int64)) }}
+WARNING: resources.requests.memory is {{ $request }}, but a full node takes {{ div (add $memory 1048575) 1048576 }}Mi. Kubernetes may evict its pod.
+{{ end }}
+{{- if and $store .Values.persistence.enabled (regexMatch $known (toString .Values.persistence.size)) }}
+{{- $files := add (max (mul $store 3) 1073741824) $store }}
+{{- $disk := add $files (min (div $files 3) 2147483648) }}
+{{- if gt $disk (include "kvorum.bytes" .Values.persistence.size | int64) }}
+WARNING: persistence.size is {{ .Values.persistence.size }}, but a full node takes up to {{ div (add $disk 1073741823) 1073741824 }}Gi. A full disk stops writes.
+{{ end }}
+{{- end }}
+{{- end -}}
+
 {{/* Refuses an override without a matching object, because it would have no effect. */}}
 {{- define "kvorum.checkOverrides" -}}
-{{- $names := list "account" "adminSecret" "alerts" "autoscaler" "backendTLSPolicy" "backup" "backupClaim" "bindingSecret" "clientCertificate" "clusterSecret" "configMap" "credentialsSecret" "drainJob" "headlessService" "httpRoute" "ingress" "leaderService" "loginCheckJob" "monitor" "networkPolicy" "peerCertificate" "placementJob" "podDisruptionBudget" "readReplicas" "readService" "restore" "restoreClaim" "role" "roleBinding" "rollbackGuard" "service" "settingsJob" "shardCheckJob" "shardCount" "shardMarker" "shardsJob" "shardsNetworkPolicy" "statefulSet" "test" "undo" "userSecret" "users" -}}
+{{- $names := list "account" "adminSecret" "alerts" "autoscaler" "backendTLSPolicy" "backup" "backupClaim" "bindingSecret" "clientCertificate" "clusterSecret" "configMap" "credentialsSecret" "drainJob" "headlessService" "httpRoute" "ingress" "keepKeysJob" "leaderService" "loginCheckJob" "monitor" "networkPolicy" "peerCertificate" "placementJob" "podDisruptionBudget" "readReplicas" "readService" "restore" "restoreClaim" "role" "roleBinding" "rollbackGuard" "service" "settingsJob" "shardCheckJob" "shardCount" "shardMarker" "shardsJob" "shardsNetworkPolicy" "statefulSet" "test" "undo" "userSecret" "users" -}}
 {{- range $name, $_ := .Values.overrides -}}
 {{- if not (has $name $names) }}{{ fail (printf "overrides.%s: unknown object; set one of %s" $name (join ", " $names)) }}{{ end -}}
 {{- end -}}
