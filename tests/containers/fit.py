@@ -117,8 +117,14 @@ CASES = {
     "cluster": check_cluster,
 }
 
-for name in sys.argv[1:] or CASES:
-    begun = time.monotonic()
-    with contextlib.ExitStack() as stack:
-        CASES[name](stack)
-    print(f"{name}: ok in {time.monotonic() - begun:.0f} s", flush=True)
+
+def run(cases, names):
+    for name in names:
+        begun = time.monotonic()
+        with contextlib.ExitStack() as stack:
+            cases[name](stack)
+        print(f"{name}: ok in {time.monotonic() - begun:.0f} s", flush=True)
+
+
+if __name__ == "__main__":
+    run(CASES, sys.argv[1:] or CASES)
