@@ -120,15 +120,19 @@ def check_small_follower(stack):
     shell(f"docker start {members.nodes[small].name}")
     eventually("the warning", lambda: "short of memory" in members.admin("cluster status", other))
     time.sleep(6)
-    with contextlib.suppress(OutOfMemoryError):
-        send(client, [["RPUSH", "queue", *["j" * 2_500] * 100]] * 100)
-        raise AssertionError("the queue grows")
+
+    def grows():
+        with contextlib.suppress(OutOfMemoryError):
+            send(client, [["RPUSH", "queue", *["j" * 2_500] * 100]] * 100)
+            return True
+
+    assert not grows()
     length = client.llen("queue")
     assert length >= 60_000 and client.info()["evicted_keys"] == 0
     assert client.lmove("queue", "working") and client.llen("queue") == length - 1
     resize(members.nodes[small], 512)
-    eventually("the end of the warning", lambda: "warning" not in members.admin("cluster status", other))
-    send(client, [["RPUSH", "queue", *["j" * 2_500] * 100]] * 100)
+    eventually("the queue grows", grows)
+    assert "warning" not in members.admin("cluster status", other)
 
 
 def check_old_flags(stack):
