@@ -73,6 +73,11 @@ impl Rig {
 
     /// Checks the reads that need no wait, and returns their number.
     fn read_everywhere(&self) -> usize {
+        self.local_readers().len()
+    }
+
+    /// The same, with the hosts that have served such a read.
+    fn local_readers(&self) -> Vec<usize> {
         let read = |at| {
             let kv = Kv::new(self.node(at)?, Config::default(), None);
             let read = kv.get(&Principal::Anonymous, Get { key: counter(), consistency: Consistency::Lease });
@@ -83,9 +88,9 @@ impl Rig {
             };
             let shown = self.shown.replace(value);
             assert!(value >= shown, "host {at} reads {value} after {shown} was shown");
-            Some(())
+            Some(at)
         };
-        (0..HOSTS).filter_map(read).count()
+        (0..HOSTS).filter_map(read).collect()
     }
 
     /// Increments the counter, and returns how long that took.
@@ -266,7 +271,11 @@ fn a_cancelled_transfer_leaves_no_lease() {
         (1..3).for_each(|n| rig.net.set((at + n) % 3, at, Way { cut: true, ..WHOLE }));
         let transfer = leader.transfer_leadership(None, Instant::now() + SECOND);
         timeout(MOMENT, transfer).await.expect_err("it hears of no successor");
-        assert_eq!(rig.read_everywhere(), 0);
+        // The successor may have won its election by now, and have a lease of its own.
+        for reader in rig.local_readers() {
+            let role = rig.node(reader).expect("it runs").status().role;
+            assert!(reader != at && role == "leader", "host {reader} reads as {role}");
+        }
     });
 }
 
