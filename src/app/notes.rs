@@ -1,4 +1,4 @@
-//! What a start takes over from the last run: the flags that it has applied, and the limit of its store.
+//! The notes of the last run: the flags that the node has applied, and the limit of its store.
 //!
 //! The members of a cluster share their settings, but each has its own flags. A member therefore applies only the flags
 //! that have changed since its last start. Otherwise any restart would undo the change of an admin.
