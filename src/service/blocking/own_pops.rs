@@ -91,6 +91,10 @@ impl OwnPops {
         }
     }
 
+    pub(crate) fn has_delivered(&self) -> bool {
+        self.table.lock().pops.values().any(|(_, fate)| matches!(fate, Fate::Delivered(_)))
+    }
+
     /// Gives all delivered pops this fate.
     pub(crate) fn end_delivered(&self, end: Fate) {
         let mut table = self.table.lock();

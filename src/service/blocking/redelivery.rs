@@ -37,6 +37,9 @@ const GRACE: Duration = Duration::from_secs(2);
 /// How often a node looks for pops to renew or to return.
 const CHECK_INTERVAL: Duration = Duration::from_millis(200);
 
+/// How often a report that waits checks whether the node is cut off.
+const QUORUM_CHECK_INTERVAL: Duration = Duration::from_millis(20);
+
 /// The pause after a report, so that a busy queue needs few log entries for them.
 const REPORT_PAUSE: Duration = Duration::from_millis(10);
 
@@ -108,7 +111,13 @@ impl BlockedClients {
     async fn keep_reporting(&self) {
         let mut ticks = ticks(CHECK_INTERVAL);
         loop {
-            if self.report_pops().await {
+            // A confirmation that still waits for a leader must end when the client's own write fails.
+            let has_reported = tokio::select! {
+                biased;
+                () = self.return_when_cut_off() => true,
+                has_reported = self.report_pops() => has_reported,
+            };
+            if has_reported {
                 sleep(REPORT_PAUSE).await;
             }
             tokio::select! {
@@ -118,15 +127,20 @@ impl BlockedClients {
         }
     }
 
+    /// Waits until this node is cut off while it has delivered pops, and marks them as returned.
+    async fn return_when_cut_off(&self) {
+        while self.failover.check_quorum().is_ok() || !self.own_pops.has_delivered() {
+            sleep(QUORUM_CHECK_INTERVAL).await;
+        }
+        self.own_pops.end_delivered(Fate::Returned);
+    }
+
     /// Returns the pops of this node's earlier processes and, as the leader, those whose lease has run out.
     async fn keep_returning(&self) {
         let mut lead = (None, Instant::now());
         let mut ticks = ticks(CHECK_INTERVAL);
         loop {
             ticks.tick().await;
-            if self.failover.check_quorum().is_err() {
-                self.own_pops.end_delivered(Fate::Returned);
-            }
             if lead.0 != self.node.leading_term() {
                 lead = (self.node.leading_term(), Instant::now());
             }

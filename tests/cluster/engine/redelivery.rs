@@ -35,6 +35,14 @@ pub(crate) fn stalled_worker(node: &mut Node, list: &str) -> Link {
     worker
 }
 
+/// Waits until the node writes the reply to a [`stalled_worker`].
+fn wait_for_reply(node: &mut Node) {
+    let mut link = Link::to_node(node);
+    eventually("the node writes the reply", || {
+        (link.info("stats", "total_net_output_bytes") > LARGE_BYTES as u64).then_some(())
+    });
+}
+
 pub(crate) fn wait_for_length(node: &mut Node, list: &str, length: usize) {
     let (mut link, command) = (Link::to_node(node), format!("LLEN {list}"));
     eventually(&format!("{length} jobs wait"), || (link.call(&command) == length.to_string()).then_some(()));
@@ -58,10 +66,8 @@ fn only_an_undelivered_job_returns() {
     switch_on(&mut nodes);
     let [mut leader, mut follower, _other] = nodes;
     let worker = stalled_worker(&mut follower, "large");
+    wait_for_reply(&mut follower);
     let mut link = Link::to_node(&mut follower);
-    eventually("the node writes the reply", || {
-        (link.info("stats", "total_net_output_bytes") > LARGE_BYTES as u64).then_some(())
-    });
     wait_for_held(&mut leader, 1);
     drop(worker);
     wait_for_return(&mut leader, "large");
@@ -179,24 +185,25 @@ fn all_shards_have_the_prefixes_of_the_first() {
     first.check(&[("CONFIG GET redeliver-prefixes", "[redeliver-prefixes c]")]);
 }
 
-/// Goal: a worker gets a job just before its node loses the quorum, and drops it when its next write fails, as Celery does.
+/// Goal: a worker gets a job as its node loses the quorum, and drops it when its next write fails, as Celery does.
+/// The reply waits in the socket until the others are dead, so that no confirmation can precede their death.
 #[test]
 fn a_job_returns_if_its_worker_could_not_record_it() {
     let places = places().with("resp.quorum_timeout_ms", "2500").with("store.redeliver_prefixes", "celery");
     let [mut leader, mut follower, other] = by_role(places.start_all());
-    let mut worker = Link::to_node(&mut follower);
-    worker.check(&[("RPUSH celery done dropped", "2"), ("BLPOP celery 0", "[celery done]")]);
+    Link::to_node(&mut follower).check(&[("RPUSH celery done", "1"), ("BLPOP celery 0", "[celery done]")]);
     wait_for_held(&mut leader, 0);
-    worker.check(&[("BLPOP celery 0", "[celery dropped]")]);
+    let mut worker = stalled_worker(&mut follower, "celery");
+    wait_for_reply(&mut follower);
     leader.signal(Signal::KILL);
     other.kill();
     leader.kill();
+    assert!(worker.text().len() > LARGE_COUNT * LARGE_BYTES);
     eventually("the node is cut off", || {
         Link::to_node(&mut follower).call("CLUSTER SLOTS").starts_with("-CLUSTERDOWN").then_some(())
     });
     let mut nodes = vec![follower];
     nodes.push(places.start(places.place_of_missing(&nodes)));
     nodes.push(places.start(places.place_of_missing(&nodes)));
-    wait_for_length(&mut nodes[1], "celery", 1);
-    Link::to_node(&mut nodes[1]).check(&[("LPOP celery", "dropped")]);
+    wait_for_return(&mut nodes[1], "celery");
 }
