@@ -54,8 +54,8 @@ pub(crate) use cluster::{Latencies, Latency};
 pub use config::{Config, PeerConfig, SnapshotConfig, TlsFiles};
 pub use datadir::{ADMIN_SOCKET, Restored, check_files, recover, restore};
 pub(crate) use datadir::{
-    Created, FIRST_NODE, Moment, Notes, Past, PastError, Rebuilt, Seed, StoppedNode, check_identity,
-    find_backup, is_first_start, original_cluster, recover_shard, restore_shard,
+    Created, FIRST_NODE, Moment, Notes, Past, PastError, REDIS_RECORD, Rebuilt, Seed, StoppedNode,
+    check_identity, find_backup, is_first_start, original_cluster, recover_shard, restore_shard,
 };
 pub use error::{AdminError, ClusterError, Failure, OpenError, ReadError, Retired, WriteError};
 pub use member::check_address;

@@ -10,10 +10,10 @@ use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::Xxh3;
 
 use crate::disk::{self, Disk};
+use crate::raft::REDIS_RECORD;
 use crate::raft::snapshot::DataVersion;
 use crate::rdb::Dialect;
 
-pub(super) const NAME: &str = "redis.json";
 const FORMAT: u32 = 1;
 const MAX_BYTES: u64 = 16 << 20;
 
@@ -78,13 +78,13 @@ pub(super) struct Fingerprint {
 
 impl Record {
     pub(super) fn read(disk: &dyn Disk, data_dir: &Path) -> Record {
-        let bytes = disk.read_to_end(&data_dir.join(NAME), MAX_BYTES).unwrap_or_default();
+        let bytes = disk.read_to_end(&data_dir.join(REDIS_RECORD), MAX_BYTES).unwrap_or_default();
         let record = serde_json::from_slice(&bytes).ok().filter(|record: &Record| record.format == FORMAT);
         record.unwrap_or(Record { format: FORMAT, ..Record::default() })
     }
 
     pub(super) fn write(&self, disk: &dyn Disk, data_dir: &Path) -> io::Result<()> {
-        disk::replace(disk, data_dir, NAME, &serde_json::to_vec_pretty(self)?)
+        disk::replace(disk, data_dir, REDIS_RECORD, &serde_json::to_vec_pretty(self)?)
     }
 
     /// Drops all that concerns an earlier store. Its files become foreign.

@@ -12,7 +12,7 @@ use parking_lot::RwLock;
 use super::decision::{Decision, Facts, Files, Obstacle, Role, Stored, decide};
 use super::draft::Draft;
 use super::folder::Folder;
-use super::record::{self, FileSet, Fingerprint, Record, State};
+use super::record::{FileSet, Fingerprint, Record, State};
 use super::saver::{Saver, has_stored_users};
 use super::survey::{ReadStore, Survey, compare, earlier_file, recorded};
 use crate::clock::{Clock, SystemClock};
@@ -20,7 +20,7 @@ use crate::commands::offline::Offline;
 use crate::config::StartFrom;
 use crate::model::{Level, RegistryChange, Timestamp};
 use crate::raft::snapshot::{DataVersion, LiveContents};
-use crate::raft::{Node, OpenError, Restore, Seed, StoppedNode, find_backup};
+use crate::raft::{Node, OpenError, REDIS_RECORD, Restore, Seed, StoppedNode, find_backup};
 use crate::service::RedisFile;
 use crate::store::Store;
 use crate::{import, rdb, wal};
@@ -196,7 +196,7 @@ impl Start {
         store.register(&self.registry);
         let store = import::into_store(&*folder.disk, head, store, folder.unsupported)
             .map_err(|error| first_load_failed(head, &error.to_string()))?;
-        let seed = node.write_seed(store, record::NAME)?;
+        let seed = node.write_seed(store)?;
         record.forget_store();
         self.note_load(head, State::new(node.cluster()?, seed.version, folder.is_append_only), record)?;
         Ok(seed.restore)
@@ -356,7 +356,7 @@ impl Start {
         if *record == Record::read(&**disk, data_dir) {
             return Ok(());
         }
-        self.folder.write_record(record).map_err(|error| OpenError::io(data_dir.join(record::NAME), error))
+        self.folder.write_record(record).map_err(|error| OpenError::io(data_dir.join(REDIS_RECORD), error))
     }
 }
 

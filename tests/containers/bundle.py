@@ -120,7 +120,7 @@ def check_recovery(app):
     assert app.send("GET newest", f"-h kvorum-1 -a {PASSWORD}") == "value"
     app.shell("docker compose down && docker compose run --rm kvorum-1 recover --yes --data-dir /data")
     app.shell(f"docker volume rm {NAME}_kvorum-{{2,3,cluster}}")
-    app.shell("KVORUM_START_FROM=store docker compose up -d --wait --wait-timeout 180")
+    app.up()
     leader(app)
     assert connect().get("newest") == b"value"
 

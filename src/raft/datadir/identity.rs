@@ -49,6 +49,9 @@ use crate::wal::{self, Durability};
 /// The socket in the data directory, over which the administrator of the machine controls the node.
 pub const ADMIN_SOCKET: &str = "admin.sock";
 
+/// The record of the files of Redis that the node has written or loaded. Those files outlast a store, and so does their record.
+pub(crate) const REDIS_RECORD: &str = "redis.json";
+
 /// Format version of all marks.
 pub(super) const FORMAT: u32 = 1;
 pub(super) const JOIN: &str = "join.json";

@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use super::identity::{ADMIN_SOCKET, Directory, RECOVERY};
+use super::identity::{ADMIN_SOCKET, Directory, RECOVERY, REDIS_RECORD};
 use super::replay::Replay;
 use super::restore::{Created, Restored, Source, create};
 use crate::clock::Clock;
@@ -29,7 +29,7 @@ use crate::wal::{self, Identity};
 const ASIDE_PREFIX: &str = "lost-";
 
 /// Files that stay where they are.
-const KEPT_IN_PLACE: [&str; 5] = ["lock", "history", ADMIN_SOCKET, RECOVERY, "restore.json"];
+const KEPT_IN_PLACE: [&str; 6] = ["lock", "history", ADMIN_SOCKET, RECOVERY, REDIS_RECORD, "restore.json"];
 
 /// Turns the node in `data_dir` into the sole voter of a new cluster with everything that is on its disk.
 /// Calls `progress` now and then with the amount that is done and the total.

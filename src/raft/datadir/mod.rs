@@ -21,7 +21,7 @@ mod stopped;
 mod time_note;
 
 pub use identity::ADMIN_SOCKET;
-pub(crate) use identity::{Directory, FIRST_NODE, GivenPromise};
+pub(crate) use identity::{Directory, FIRST_NODE, GivenPromise, REDIS_RECORD};
 pub use lost_quorum::recover;
 pub(crate) use lost_quorum::recover_shard;
 pub(crate) use notes::Notes;

@@ -11,7 +11,7 @@ use std::io::ErrorKind;
 use std::path::Path;
 use std::sync::Arc;
 
-use super::identity::Directory;
+use super::identity::{Directory, REDIS_RECORD};
 use super::replay::Replay;
 use super::restore::REVISION_STEP;
 use super::retirement::KEPT_IN_PLACE;
@@ -101,8 +101,8 @@ impl StoppedNode {
         std::mem::take(&mut self.replay).save(&self.directory, self.cluster()?, &folder).map(drop)
     }
 
-    /// Prepares a new node with `store`. The files of an earlier node move aside, except for `staying`.
-    pub(crate) fn write_seed(&self, store: Store, staying: &str) -> Result<Seed, OpenError> {
+    /// Prepares a new node with `store`. The files of an earlier node move aside.
+    pub(crate) fn write_seed(&self, store: Store) -> Result<Seed, OpenError> {
         let directory = &self.directory;
         let mut version = DataVersion::of(&store);
         version.revision += REVISION_STEP;
@@ -111,7 +111,7 @@ impl StoppedNode {
         let file = Replay::of_store(store).save(directory, 1, &folder)?;
         if !self.is_empty()? {
             let aside = format!("lost-{}", hex(random_id()));
-            directory.set_aside(&aside, &[&KEPT_IN_PLACE[..], &[SEED_FOLDER, staying]].concat())?;
+            directory.set_aside(&aside, &[&KEPT_IN_PLACE[..], &[SEED_FOLDER, REDIS_RECORD]].concat())?;
             tracing::warn!(to = %directory.root().join(aside).display(), "moved the earlier store aside");
         }
         Ok(Seed { restore: Restore { file, lifetimes: Lifetimes::Deadline }, version })

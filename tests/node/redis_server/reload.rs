@@ -123,6 +123,18 @@ fn an_older_file_is_only_reported() {
     assert_eq!(link.call("GET k"), "restored", "{import:?}");
 }
 
+/// Goal: a recovery keeps the record of the last save, so the next start knows its own dump.
+#[test]
+fn a_recovered_server_starts_beside_its_dump() {
+    let mut server = Server::new();
+    server.start(&[]).check(&[("INCR n", "1"), ("SAVE", "OK"), ("INCR n", "2")]);
+    server.kill();
+    let recovered = program(&["recover", "--yes", "--data-dir"]).arg(server.path("kvorum")).output().unwrap();
+    assert!(recovered.status.success(), "{recovered:?}");
+    server.start(&[]).check(&[("GET n", "2")]);
+    assert!(!server.log().contains("is not loaded"), "{}", server.log());
+}
+
 #[test]
 fn a_choice_of_the_files_acts_once() {
     let mut server = Server::new();
