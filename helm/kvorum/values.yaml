@@ -97,9 +97,9 @@ store:
   # false: reject `CLUSTER` as a standalone Redis does; needs feature level 8. null: keep the cluster's setting
   # @schema {"type": ["boolean", "null"]}
   announceCluster: null
-  # Maximum value size, at most `8MiB`
+  # Maximum value size, up to `100MiB` from feature level 8 on. Empty: keep the cluster's setting
   # @schema {"type": ["string", "integer"]}
-  maxValueBytes: 8MiB
+  maxValueBytes: ""
 
 # Extra node settings by section and key, such as `{wal: {segment_bytes: 128MiB}}`
 # @schema {"additionalProperties": {"type": "object"}}

@@ -84,9 +84,9 @@ def check_running_nodes():
     for policy in ("lru", "lfu"):
         objects = release(eviction=f"allkeys-{policy}", evictionRules=["never database=0"], redeliverPops=True)
         assert objects["StatefulSet", "kvorum"] == release()["StatefulSet", "kvorum"]
-        assert set(store_section(objects)) == {"eviction", "max_bytes", "max_keys", "max_value_bytes"}
+        assert set(store_section(objects)) == {"eviction", "max_bytes", "max_keys"}
         assert store_section(objects)["eviction"] == policy
-        assert sum(f"--eviction={policy} " in command for command in commands(objects)) == 2
+        assert sum(f"--eviction={policy} " in f"{command} " for command in commands(objects)) == 2
     assert store_section(release(eviction="allkeys-random"))["eviction"] == "allkeys-random"
 
 

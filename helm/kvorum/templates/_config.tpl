@@ -94,7 +94,9 @@ store:
   eviction: {{ include "kvorum.eviction" . }}
   max_bytes: {{ include "kvorum.bytes" .Values.store.maxBytes }}
   max_keys: {{ .Values.store.maxKeys | int64 }}
-  max_value_bytes: {{ include "kvorum.bytes" .Values.store.maxValueBytes }}
+  {{- with .Values.store.maxValueBytes }}
+  max_value_bytes: {{ include "kvorum.bytes" . }}
+  {{- end }}
 {{- end -}}
 
 {{/* The eviction policy, by the name that an older image accepts too. */}}

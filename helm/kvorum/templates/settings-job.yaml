@@ -12,7 +12,9 @@
 {{- with $root := first . }}
 {{- $args := list "cluster" "settings" (print "--max-bytes=" (include "kvorum.bytes" .Values.store.maxBytes)) }}
 {{- $args = concat $args (list (print "--max-keys=" (int64 .Values.store.maxKeys)) (print "--eviction=" (include "kvorum.eviction" .))) }}
-{{- $args = append $args (print "--max-value-bytes=" (include "kvorum.bytes" .Values.store.maxValueBytes)) }}
+{{- with .Values.store.maxValueBytes }}
+{{- $args = append $args (print "--max-value-bytes=" (include "kvorum.bytes" .)) }}
+{{- end }}
 {{- $steps := list }}
 {{- range $id := include "kvorum.shards" . | int | until }}
 {{- $name := eq $id 0 | ternary "settings" (print "settings-" $id) }}
