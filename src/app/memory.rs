@@ -9,7 +9,8 @@ use crate::allocator;
 use crate::clock::ticks;
 use crate::config::{Anonymous, Container};
 use crate::disk::Real;
-use crate::raft::Node;
+use crate::model::limits::MAX_VALUE_BYTES;
+use crate::raft::{Node, run_long};
 use crate::service::{Gate, Pressure};
 use crate::sizing::{MemoryUse, Sizing};
 
@@ -28,6 +29,8 @@ pub(super) struct MemorySampler {
     container: Option<Container>,
     /// See [`MemoryUse::other_bytes`].
     other_bytes: u64,
+    /// The highest [`MemoryUse::client_bytes`] since the last purge.
+    client_peak: u64,
 }
 
 impl MemorySampler {
@@ -40,6 +43,7 @@ impl MemorySampler {
             configured_bytes: setup.extras.memory_bytes,
             container: None,
             other_bytes: 0,
+            client_peak: 0,
         };
         gate.fit_clients(sampler.sizing.client_bytes());
         sampler.read_group();
@@ -86,18 +90,26 @@ impl MemorySampler {
             group.process_bytes.saturating_sub(Anonymous::read(&Real).resident_bytes) + other_files_bytes;
     }
 
-    fn sample(&self, elapsed: Duration) {
+    fn sample(&mut self, elapsed: Duration) {
         let Some(container) = &self.container else { return };
         let file_bytes = if self.sizing.is_on_tmpfs { container.used(&Real).tmpfs_bytes } else { 0 };
         let measure = || MemoryUse {
             resident_bytes: Anonymous::read(&Real).bytes() + file_bytes,
-            client_bytes: self.gate.client_bytes(),
+            client_bytes: self.gate.client_bytes() + self.node.transit_bytes(),
             other_bytes: self.other_bytes,
         };
         let mut used = measure();
-        if used.total_bytes() >= self.sizing.target_bytes() {
-            allocator::purge();
+        // The free pages of a long write would count against the next one.
+        let has_long_ended = self.client_peak > used.client_bytes + MAX_VALUE_BYTES;
+        self.client_peak = self.client_peak.max(used.client_bytes);
+        if has_long_ended || used.total_bytes() >= self.sizing.target_bytes() {
+            if has_long_ended {
+                run_long(allocator::purge)
+            } else {
+                allocator::purge()
+            }
             used = measure();
+            self.client_peak = used.client_bytes;
         }
         self.node.observe_memory(used, elapsed);
         self.gate.set_pressure(self.pressure(used.total_bytes()));

@@ -5,6 +5,7 @@ use std::path::Path;
 use super::setup::Setup;
 use crate::config::{RedisServer, sized_values};
 use crate::disk::{Disk, Real};
+use crate::model::limits::MAX_LONG_VALUE_BYTES;
 use crate::model::{Level, Policy};
 use crate::raft::Node;
 use crate::service::Kv;
@@ -130,9 +131,14 @@ fn report_limits(Setup { config, extras, redis, .. }: &Setup, node: &Node) {
         // The node is joining a cluster, and has no settings yet.
         return;
     }
-    let (seed, is) =
-        (config.seed, (store.max_bytes, store.max_keys, node.eviction_policy(), store.max_value_bytes));
-    if redis.is_none() && is != (seed.max_bytes, seed.max_keys, extras.raft.policy, seed.max_value_bytes) {
+    let seed = config.seed;
+    // The default depends on the feature level at which a store began.
+    let has_other_value_limit =
+        ![store.max_value_bytes, MAX_LONG_VALUE_BYTES].contains(&seed.max_value_bytes);
+    let has_other_limits = (store.max_bytes, store.max_keys) != (seed.max_bytes, seed.max_keys);
+    if redis.is_none()
+        && (has_other_limits || has_other_value_limit || node.eviction_policy() != extras.raft.policy)
+    {
         tracing::warn!(
             max_bytes = store.max_bytes,
             max_keys = store.max_keys,

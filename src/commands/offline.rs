@@ -10,7 +10,6 @@ use super::leader::{Leader, ScriptConfig};
 use super::lua;
 use super::protocol::{Failure, Output, Protocol, Requests, error_code};
 use super::table::find;
-use crate::model::limits::MAX_VALUE_BYTES;
 use crate::model::{
     Command, Condition, Database, Expiry, Key, Level, Mutation, Operation, Principal, RegistryChange, Round,
     Settings, SettingsChange, Slot, Timestamp, Transaction,
@@ -48,8 +47,12 @@ impl Default for Offline {
 impl Offline {
     pub(crate) fn at_level(level: Level) -> Offline {
         let (mut store, mut effects) = (Store::new(), Effects::default());
-        let settings =
-            Settings { max_bytes: 0, max_keys: 0, max_value_bytes: MAX_VALUE_BYTES, ..Settings::default() };
+        let settings = Settings {
+            max_bytes: 0,
+            max_keys: 0,
+            max_value_bytes: level.max_value_bytes(),
+            ..Settings::default()
+        };
         store.open_entry(NOW, &[], &mut effects);
         for command in [Command::Initialize { hash_seed: 1, settings }, Command::Raise(level)] {
             store.transact(&Transaction::single(command), &[], &mut effects);
@@ -63,7 +66,7 @@ impl Offline {
         let unlimited = SettingsChange {
             max_bytes: Some(0),
             max_keys: Some(0),
-            max_value_bytes: Some(MAX_VALUE_BYTES),
+            max_value_bytes: Some(offline.store.level().max_value_bytes()),
             ..SettingsChange::default()
         };
         let transaction =
@@ -162,6 +165,17 @@ impl Offline {
             }
         }
         Ok(mutations)
+    }
+
+    /// Checks that the feature level has the size of a string, or of all elements.
+    pub(crate) fn check_size(&self, entry: &Entry) -> Result<(), String> {
+        let level = self.store.level();
+        let is_long = |bytes: &[u8]| bytes.len() as u64 > level.max_value_bytes();
+        let has_long = entry.size() as u64 > level.max_value_bytes()
+            && entry
+                .collection()
+                .is_none_or(|all| all.iter().any(|(name, value)| is_long(name) || is_long(value)));
+        if has_long { Err(Level::LONG_VALUES.requirement("a value above 16 MiB")) } else { Ok(()) }
     }
 
     pub(crate) fn insert(&mut self, key: &Key, entry: Entry) {

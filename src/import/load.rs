@@ -35,7 +35,7 @@ struct Small {
     value: Vec<u8>,
 }
 
-/// A large collection whose pieces are arriving.
+/// A large collection or a long string whose pieces are arriving.
 struct Large {
     copy: Vec<u8>,
     failure: Option<String>,
@@ -119,6 +119,7 @@ impl<'a> Loader<'a> {
             }
             Item::String(head, _) | Item::Piece(head, _) | Item::Last(head, _) | Item::Skipped(head, _)
                 if !self.is_wanted(head) => {}
+            Item::String(head, string) if write::is_long(string) => self.write_long(head, string)?,
             Item::String(head, string) => self.push(head, true, string.to_vec())?,
             Item::Last(_, piece) if self.large.is_none() && piece.elements.is_empty() => {}
             Item::Last(head, piece) if self.large.is_none() => {
@@ -155,11 +156,10 @@ impl<'a> Loader<'a> {
                 .is_none_or(|pattern| glob::matches(pattern.as_bytes(), &head.key))
     }
 
-    /// Selects the database of a key, and checks the sizes.
-    fn admit(&mut self, head: &Head, value_bytes: usize) -> Result<Database, KeyError> {
+    /// Checks a key, and selects its database.
+    fn admit(&mut self, head: &Head) -> Result<Database, KeyError> {
         let database = Database::new(head.database).map_err(|_| write::no_database())?;
         write::check_key(&head.key)?;
-        write::check_size(value_bytes as u64)?;
         if u64::from(self.target.database) != head.database {
             self.flush()?;
             self.target.select(database.number().into())?;
@@ -168,7 +168,7 @@ impl<'a> Loader<'a> {
     }
 
     fn push(&mut self, head: &Head, is_string: bool, value: Vec<u8>) -> Result<(), Error> {
-        if let Err(error) = self.admit(head, value.len()) {
+        if let Err(error) = self.admit(head) {
             return self.settle(head, Err(error));
         }
         if self.batch.len() >= BATCH_KEYS || self.batch_bytes + value.len() > BATCH_BYTES {
@@ -233,7 +233,7 @@ impl<'a> Loader<'a> {
         let mut written = Ok(());
         if large.failure.is_none() {
             let payload = payload::encode_piece(piece);
-            written = self.admit(head, payload.len()).and_then(|database| {
+            written = self.admit(head).and_then(|database| {
                 let label = copy_label(&self.options.source, &head.key);
                 large.copy = self.layout.beside(database, &head.key, &label);
                 self.target.link.call(cmd("RESTORE").arg(&large.copy).arg(0).arg(payload).arg(mode)).map(drop)
@@ -244,6 +244,19 @@ impl<'a> Loader<'a> {
             large.failure = Some(error.into_reason()?);
         }
         Ok(())
+    }
+
+    fn write_long(&mut self, head: &Head, string: &[u8]) -> Result<(), Error> {
+        self.receive()?;
+        let mut copy = Vec::new();
+        let written = self.admit(head).and_then(|database| {
+            write::check_size(string.len() as u64)?;
+            copy = self.layout.beside(database, &head.key, &copy_label(&self.options.source, &head.key));
+            write::long_string(&mut self.target.link, &copy, string)
+        });
+        let large = self.large.insert(Large { copy, failure: None });
+        large.failure = written.err().map(KeyError::into_reason).transpose()?;
+        self.publish(head)
     }
 
     fn publish(&mut self, head: &Head) -> Result<(), Error> {

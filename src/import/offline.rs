@@ -71,8 +71,17 @@ pub(crate) fn into_store(
             Ok(())
         })?;
     for (key, entry) in replay.into_iter().flat_map(Replay::into_entries) {
-        if entry.deadline.is_none_or(|deadline| deadline > now) {
-            store.insert(&key, entry);
+        match store.check_size(&entry) {
+            _ if entry.deadline.is_some_and(|deadline| deadline <= now) => {}
+            Ok(()) => store.insert(&key, entry),
+            Err(reason) => {
+                let head = Head {
+                    database: key.database().number().into(),
+                    key: key.as_bytes().to_vec(),
+                    deadline: None,
+                };
+                failures.add_key(&head, &reason);
+            }
         }
     }
     store.register(origin.announces_cluster.map(RegistryChange::announce_cluster).as_slice());

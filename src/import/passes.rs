@@ -14,6 +14,7 @@ use super::server::write::CONFLICT;
 use super::server::{stream, write};
 use crate::client::{Cmd, ErrorKind, Value, cmd};
 use crate::model::Database;
+use crate::model::limits::MAX_VALUE_BYTES;
 
 /// Deadlines this close to the present, or to a deadline that is computed from a TTL, count as the same time.
 const CLOCK_TOLERANCE_MS: u64 = 2_000;
@@ -157,7 +158,7 @@ impl Passes {
             (Some(words), kind) => {
                 return Ok([write::additions(&copy, kind, words, usize::MAX), publication].concat());
             }
-            (None, Kind::String) => self.read_long_string(key, source)?,
+            (None, Kind::String) if source.length <= MAX_VALUE_BYTES => self.read_long_string(key, source)?,
             (None, _) => {
                 if let Err(error) = self.copy_in_parts(key, source, &copy) {
                     self.target.link.call(cmd("UNLINK").arg(&copy))?;
@@ -173,7 +174,6 @@ impl Passes {
 
     /// Returns the command that writes the string, or none if the key is gone.
     fn read_long_string(&mut self, key: &[u8], entry: &Entry) -> Result<Vec<Cmd>, KeyError> {
-        write::check_size(entry.length)?;
         let mut commands = Vec::new();
         self.source.parts(key, entry, |value, _| {
             commands.extend(
@@ -189,6 +189,11 @@ impl Passes {
         let target = &mut self.target.link;
         if entry.kind == Kind::Stream {
             stream::copy(&mut self.source.link, key, part_elements(entry), target, copy)?;
+        } else if entry.kind == Kind::String {
+            write::check_size(entry.length)?;
+            self.source.parts(key, entry, |value, _| {
+                value.iter().try_for_each(|string| write::long_string(target, copy, string))
+            })?;
         } else {
             self.source.parts(key, entry, |words, deadlines| {
                 write::check_sizes(&words)?;

@@ -109,6 +109,16 @@ pub(crate) fn encode_element(out: &mut Vec<u8>, name: &[&[u8]], value: &[u8]) {
     }
 }
 
+/// The bytes before the name and before the value of an element, for one that is too long to be copied.
+pub(crate) fn element_frame(name: &[u8], value: &[u8]) -> [Vec<u8>; 2] {
+    let [mut before_name, mut before_value] = [Vec::new(), Vec::new()];
+    encode_varint(&mut before_name, name.len() << 1 | usize::from(!value.is_empty()));
+    if !value.is_empty() {
+        encode_varint(&mut before_value, value.len());
+    }
+    [before_name, before_value]
+}
+
 /// The encoded size of an element with a name and a value of these lengths.
 pub(crate) fn element_bytes(name: usize, value: usize) -> usize {
     let varint = |number: usize| (number | 1).ilog2() as usize / 7 + 1;

@@ -79,6 +79,8 @@ impl Level {
     pub(crate) const ANNOUNCE: Level = Level(8);
     /// Adds the eviction for a container that spares `last` keys.
     pub(crate) const LAST_RESORT: Level = Level(8);
+    /// Adds values and commands that exceed a transaction of the log.
+    pub(crate) const LONG_VALUES: Level = Level(8);
     /// This binary's highest level.
     pub const LATEST: Level = Level::ANNOUNCE;
 

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use super::Level;
+
 /// A write that is delayed for this long runs only if its client is still connected. After a shorter delay, a closed
 /// connection more likely belongs to a client that wants no reply than to one that has timed out.
 pub(crate) const MAX_UNCHECKED_DELAY: Duration = Duration::from_millis(500);
@@ -9,14 +11,18 @@ pub(crate) const MAX_UNCHECKED_DELAY: Duration = Duration::from_millis(500);
 /// Longest key, in bytes.
 pub const MAX_KEY_BYTES: usize = 4_096;
 
-/// Longest value unless the replicated setting `max_value_bytes` says otherwise: 8 MiB.
+/// The setting `max_value_bytes` in [`Settings::default`](super::Settings): 8 MiB.
 pub const DEFAULT_MAX_VALUE_BYTES: u64 = 8 << 20;
 
-/// Largest value that `max_value_bytes` can allow. It leaves room for its key and framing in a transaction.
+/// Largest value of a transaction, with room for its key and framing. Below feature level 8, no value is longer.
 pub const MAX_VALUE_BYTES: u64 = (16 << 20) - (64 << 10);
 
-/// Longest hash field together with its value. They share a block of a snapshot, and a transaction of a move.
-pub(crate) const MAX_FIELD_BYTES: usize = MAX_VALUE_BYTES as usize + (32 << 10);
+/// Largest value that `max_value_bytes` can allow from feature level 8 on. A value above [`MAX_VALUE_BYTES`] is long: it
+/// travels in parts.
+pub(crate) const MAX_LONG_VALUE_BYTES: u64 = 100 << 20;
+
+/// Most arguments of a Redis command.
+pub(crate) const MAX_ARGUMENTS: usize = 1 << 20;
 
 /// Most commands in one transaction.
 pub const MAX_TRANSACTION_COMMANDS: usize = 10_000;
@@ -27,9 +33,6 @@ pub const MAX_TRANSACTION_BYTES: usize = 16 << 20;
 /// The maximum number of placement rules, and the maximum length of a rule's prefix.
 pub(crate) const MAX_RULES: usize = 1_024;
 pub(crate) const MAX_RULE_PREFIX_BYTES: usize = 256;
-
-/// Most commands in a MULTI, from feature level 4 on.
-pub(crate) const MAX_MULTI_COMMANDS: usize = 1 << 17;
 
 /// Most encoded bytes of the mutations of a round, and of the commands that a client sends to one. It leaves a
 /// transaction of the largest size room for its framing, and fits into a peer message.
@@ -80,3 +83,20 @@ pub const MAX_LABEL_BYTES: usize = 200;
 
 /// Most bytes of values that one request reads or computes: 128 MiB. A short request can name a long value many times.
 pub const MAX_READ_BYTES: u64 = 128 << 20;
+
+impl Level {
+    /// The highest value of the setting `max_value_bytes`.
+    pub(crate) fn max_value_bytes(self) -> u64 {
+        if self < Level::LONG_VALUES { MAX_VALUE_BYTES } else { MAX_LONG_VALUE_BYTES }
+    }
+
+    /// The longest hash field together with its value.
+    pub(crate) fn max_field_bytes(self) -> usize {
+        self.max_value_bytes() as usize + (32 << 10)
+    }
+
+    /// The most bytes of the commands that a client sends to a round: a full request, with the lengths of its words.
+    pub(crate) fn max_batch_bytes(self) -> usize {
+        MAX_ROUND_BYTES + if self < Level::LONG_VALUES { 0 } else { MAX_RESULT_BYTES }
+    }
+}

@@ -49,7 +49,7 @@ pub(crate) use classes::{Ceiling, Class, EvictionRules, RuleTarget, Victims};
 pub use codec::AccountRecord;
 pub use command::{Check, Command, Condition, Expiry, Mode, Transaction, TransactionTooLarge};
 pub(crate) use database::{Database, InvalidDatabase, Kind, Swap};
-pub(crate) use elements::{Elements, Pairs, Score, element_bytes, encode_element};
+pub(crate) use elements::{Elements, Pairs, Score, element_bytes, element_frame, encode_element};
 pub use entry::{LogEntry, Touch};
 pub(crate) use event::{Bookmark, Cause, InvalidPosition, Position};
 pub(crate) use fields::{decode_deadline, encode_deadlines, shift_deadlines};

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::ops::RangeInclusive;
 
-use super::limits::MAX_VALUE_BYTES;
+use super::limits::{MAX_LONG_VALUE_BYTES, MAX_VALUE_BYTES};
 use super::{Level, Notifications, Parameter, Policy, Prefixes, RegistryChange, SettingsChange};
 
 /// Maximum number of voters.
@@ -39,9 +39,9 @@ pub(crate) const SETTINGS: &[Setting] = &[
         name: Some("max_value_bytes"),
         title: "Maximum value size",
         redis_names: &["proto-max-bulk-len"],
-        seed: Some(Seed { key: "store.max_value_bytes", default: "8MiB" }),
+        seed: Some(Seed { key: "store.max_value_bytes", default: "100MiB" }),
         help: "Maximum value size in bytes",
-        range: 1..=MAX_VALUE_BYTES as i128,
+        range: 1..=MAX_LONG_VALUE_BYTES as i128,
         ..row(SettingType::Size, Level::FIRST, Storage::Field(|all| &mut all.max_value_bytes))
     },
     Setting {
@@ -209,11 +209,24 @@ impl Setting {
         Ok(())
     }
 
+    /// Lowers a maximum size of values to the one that `level` allows. The default of a node may be above that.
+    pub(crate) fn fit_to(&self, value: SettingValue, level: Level) -> SettingValue {
+        match value {
+            SettingValue::Number(bytes) if self.name == Some("max_value_bytes") => {
+                SettingValue::Number(bytes.min(level.max_value_bytes().into()))
+            }
+            value => value,
+        }
+    }
+
     /// Checks that a cluster at `level` can store a value.
     pub(crate) fn check_level(&self, value: &SettingValue, level: Level) -> Result<(), String> {
         match value {
             SettingValue::Policy(policy) if policy.since() > level => {
                 Err(policy.since().requirement(&format!("the eviction policy `{}`", policy.name())))
+            }
+            _ if self.fit_to(value.clone(), level) != *value => {
+                Err(Level::LONG_VALUES.requirement(&format!("a `max_value_bytes` above {MAX_VALUE_BYTES}")))
             }
             _ if self.since <= level => Ok(()),
             _ if !self.is_in_registry() => {

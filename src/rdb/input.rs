@@ -8,9 +8,10 @@ use crc::{Digest, Table};
 
 use super::code::CHECKSUM;
 use super::item::Error;
+use crate::model::limits::{MAX_LONG_VALUE_BYTES, MAX_VALUE_BYTES};
 
-/// A longer string is skipped. The largest value fits with the framing of a listpack.
-pub(super) const MAX_STRING_BYTES: u64 = 16 << 20;
+/// A longer string is skipped. The largest value fits with the framing of a listpack, or with the rest of its piece.
+const MAX_STRING_BYTES: u64 = MAX_LONG_VALUE_BYTES + (1 << 20);
 
 /// A string is read in steps of this size, so a false length allocates no more.
 const STEP_BYTES: usize = 64 << 10;
@@ -24,6 +25,8 @@ pub(super) struct Input<'a> {
     pub(super) oversized: Option<u64>,
     /// The bytes that may still be decompressed before the input [stops](Error::Stopped).
     pub(super) max_decompressed_bytes: u64,
+    /// Gets the length of a long string before it is decompressed. The input stops if this returns false.
+    pub(super) reserve: &'a dyn Fn(usize) -> bool,
     /// The field names of each hash template, as a listpack.
     pub(super) templates: BTreeMap<u64, Bytes>,
 }
@@ -36,6 +39,7 @@ impl<'a> Input<'a> {
             checksum: CHECKSUM.digest(),
             oversized: None,
             max_decompressed_bytes: u64::MAX,
+            reserve: &|_| true,
             templates: BTreeMap::new(),
         }
     }
@@ -109,6 +113,9 @@ impl<'a> Input<'a> {
         }
         self.max_decompressed_bytes =
             self.max_decompressed_bytes.checked_sub(length).ok_or(Error::Stopped)?;
+        if length > MAX_VALUE_BYTES && !(self.reserve)(length as usize) {
+            return Err(Error::Stopped);
+        }
         decompress(&data, length as usize).ok_or_else(|| self.invalid("invalid LZF data ends"))
     }
 

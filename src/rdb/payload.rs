@@ -1,5 +1,6 @@
 //! The payloads of DUMP and FUNCTION DUMP. They move between Kvorum, Redis and Valkey in both directions.
 
+use std::cell::RefCell;
 use std::convert::Infallible;
 
 use bytes::Bytes;
@@ -61,15 +62,18 @@ pub(crate) fn decode(payload: &[u8]) -> Result<Value, Invalid> {
     decode_within(payload, &mut |_| true)
 }
 
-/// As [`decode`]. It reports the growth of a collection to `reserve` after each piece, and stops once that returns false.
+/// As [`decode`]. It reports long strings and the growth of a collection to `reserve`, and stops once that returns false.
 pub(crate) fn decode_within(
     payload: &[u8],
     reserve: &mut dyn FnMut(usize) -> bool,
 ) -> Result<Value, Invalid> {
     let (mut body, version) = open(payload)?;
     let (mut value, mut free_bytes) = (Err(Invalid::Format), MAX_RESULT_BYTES);
+    let reserve = RefCell::new(reserve);
+    let reserve = |bytes| reserve.borrow_mut()(bytes);
     let mut visit = |item: Item<'_>| {
         match item {
+            Item::String(_, string) if !reserve(string.len()) => return Err(Error::Stopped),
             Item::String(_, string) => value = Ok(Value::String(Bytes::copy_from_slice(string))),
             Item::Piece(_, piece) | Item::Last(_, piece) => {
                 free_bytes = free_bytes.checked_sub(piece.elements.as_bytes().len()).ok_or(Error::Stopped)?;
@@ -91,6 +95,7 @@ pub(crate) fn decode_within(
     let mut input = Input::new(&mut body);
     // Deleted entries and the data of modules take time, but yield no piece.
     input.max_decompressed_bytes = 2 * MAX_RESULT_BYTES as u64;
+    input.reserve = &reserve;
     let read = read_value(&mut input, version, &mut visit);
     match read {
         Ok(()) if body.is_empty() => value,
@@ -108,7 +113,10 @@ pub(crate) fn decode_libraries(payload: &[u8]) -> Result<Vec<Vec<u8>>, Invalid> 
             return Err(Invalid::Type);
         }
         let mut input = Input::new(&mut body);
-        let source = input.string().map_err(|_| Invalid::Format)?;
+        input.max_decompressed_bytes = free_bytes as u64;
+        let source = input.string().map_err(|error| {
+            if matches!(error, Error::Stopped) { Invalid::TooLarge } else { Invalid::Format }
+        })?;
         let left = free_bytes.checked_sub(source.len() + size_of::<Vec<u8>>());
         free_bytes = left.filter(|_| input.oversized.is_none()).ok_or(Invalid::TooLarge)?;
         sources.push(source);

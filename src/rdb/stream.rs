@@ -15,7 +15,7 @@ use super::code::{STREAM_2, STREAM_3, STREAM_4, STREAM_5};
 use super::input::Input;
 use super::item::{Error, Pieces};
 use super::packed::{self, Words, parse};
-use crate::model::limits::MAX_VALUE_BYTES;
+use crate::model::limits::MAX_LONG_VALUE_BYTES;
 use crate::model::{Consumer, Delivery, Group, Section, StreamHeader, StreamId, Timestamp, encode_element};
 
 const DELETED: i64 = 1;
@@ -69,7 +69,7 @@ fn node(
         if flags & DELETED != 0 {
             continue;
         }
-        if fields.len() as u64 > MAX_VALUE_BYTES {
+        if fields.len() as u64 > MAX_LONG_VALUE_BYTES {
             input.oversized = Some(fields.len() as u64);
             break;
         }

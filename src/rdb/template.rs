@@ -11,9 +11,12 @@
 use bytes::Bytes;
 
 use super::code::{HASH_TEMPLATE_LISTPACK, HASH_TEMPLATE_LISTPACK_REFERENCE, HASH_TEMPLATE_REFERENCE};
-use super::input::{Input, MAX_STRING_BYTES};
+use super::input::Input;
 use super::item::{Error, Pieces};
 use super::packed::{self, Listpack, parse};
+
+/// The names of all templates stay in memory.
+const MAX_NAMES_BYTES: u64 = 16 << 20;
 
 const INVALID: &str = "an invalid hash with a template ends";
 
@@ -70,10 +73,8 @@ fn names(input: &mut Input<'_>) -> Result<Bytes, Error> {
     for _ in 0..input.length()? {
         let name = input.string()?;
         bytes += name.len() as u64 + 2;
-        if bytes > MAX_STRING_BYTES || input.oversized.is_some() {
-            return Err(
-                input.invalid(format!("the names of a hash template exceed {MAX_STRING_BYTES} bytes"))
-            );
+        if bytes > MAX_NAMES_BYTES || input.oversized.is_some() {
+            return Err(input.invalid(format!("the names of a hash template exceed {MAX_NAMES_BYTES} bytes")));
         }
         pack.string(&name);
     }

@@ -5,7 +5,7 @@ use super::input::Input;
 use super::item::{Error, Head, Item, Pieces, Visit};
 use super::packed::{self, Unpack, parse, unpack};
 use super::{stream, template};
-use crate::model::limits::MAX_VALUE_BYTES;
+use crate::model::limits::MAX_LONG_VALUE_BYTES;
 use crate::model::{Kind, Score};
 
 /// The container of a list node that holds one large element.
@@ -92,7 +92,8 @@ fn skip_array(input: &mut Input<'_>) -> Result<(), Error> {
 }
 
 fn oversized<'a>(input: &mut Input<'_>, head: &'a Head) -> Option<Item<'a>> {
-    let reason = |bytes| format!("a value of {bytes} bytes exceeds Kvorum's maximum of {MAX_VALUE_BYTES}");
+    let reason =
+        |bytes| format!("a value of {bytes} bytes exceeds Kvorum's maximum of {MAX_LONG_VALUE_BYTES}");
     input.oversized.take().map(|bytes| Item::Skipped(head, reason(bytes)))
 }
 

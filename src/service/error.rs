@@ -6,7 +6,7 @@ use super::outage::Outage;
 use super::request::Removal;
 use crate::commands::Failure;
 use crate::model::code::Code;
-use crate::model::limits::MAX_KEY_BYTES;
+use crate::model::limits::{MAX_KEY_BYTES, MAX_VALUE_BYTES};
 use crate::model::{Denial, InvalidDatabase, InvalidPosition, KeyError, PermissionError, Version};
 use crate::raft::{self, AdminError, Fault};
 
@@ -26,7 +26,7 @@ pub enum Error {
     #[error("the key has {0} bytes; the maximum is {MAX_KEY_BYTES}")]
     KeyTooLarge(usize),
     /// The value is longer than the setting `max_value_bytes`.
-    #[error("the value exceeds the maximum of {limit_bytes} bytes (max_value_bytes)")]
+    #[error("the value exceeds the maximum of {limit_bytes} bytes (max_value_bytes){}", value_advice(*limit_bytes))]
     ValueTooLarge {
         /// The setting.
         limit_bytes: u64,
@@ -309,6 +309,15 @@ impl From<Fault> for Error {
             Fault::Misrouted(_) | Fault::Denied(Denial::Misrouted) => Error::Misrouted,
             _ => Failure::from(fault).into(),
         }
+    }
+}
+
+/// Continues the text of [`Error::ValueTooLarge`] with the way to store such a value, if there is one.
+fn value_advice(limit_bytes: u64) -> &'static str {
+    match limit_bytes {
+        ..MAX_VALUE_BYTES => "; `kvorum cluster settings --max-value-bytes` raises it",
+        MAX_VALUE_BYTES => "; only Redis clients can write a longer one",
+        _ => "",
     }
 }
 

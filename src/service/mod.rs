@@ -97,7 +97,9 @@ pub(crate) use crate::history::SlowDetails;
 pub use crate::history::{Audit, FIGURES, Kind, Sample, Slow};
 pub use crate::model::code::Code;
 pub(crate) use crate::raft::message::HistoryEntry;
-pub(crate) use crate::raft::{Base, ClassStats, Collection, KeyScan, Latencies, Latency, Liveness, Stream};
+pub(crate) use crate::raft::{
+    Base, ClassStats, Collection, Fault, KeyScan, Latencies, Latency, Liveness, Stream,
+};
 pub use crate::raft::{
     Cluster, Compaction, Consistency, Gone, MemberStatus, Read, Reply, Status, StoreStatus, Taken,
     entry_bytes,

@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use bytes::Bytes;
 
 use super::keyspace::Revision;
+use crate::model::limits::MAX_VALUE_BYTES;
 use crate::model::{Cause, Database, Kind, Message, Notifications, Signal, Timestamp, Version};
 use crate::store::keyspace::Record;
 
@@ -80,6 +81,8 @@ impl EventBuffer {
             self.push(Cause::Put, (database, record.key()), record.kind(), Version(record.version()));
         let value = match record.shared_value() {
             _ if record.kind() != Kind::String => Value::None,
+            // The feed would keep it in memory after the next write, and no message to a watcher holds it.
+            Some(shared) if shared.len() as u64 > MAX_VALUE_BYTES => Value::None,
             Some(shared) => {
                 let revision = record.long().and_then(|long| long.revision(shared, &self.retained_bytes));
                 self.shared.push(revision.map_or_else(|| Shared::Whole(shared.clone()), Shared::Spliced));
@@ -215,7 +218,7 @@ impl Events {
         self.arena.slice_ref(self.key(header))
     }
 
-    /// The value of a put of a string.
+    /// The value of a put of a string, up to [`MAX_VALUE_BYTES`].
     pub(crate) fn value(&self, header: &Header) -> Option<Bytes> {
         let start = header.key_start + usize::from(header.key_length);
         match header.value {

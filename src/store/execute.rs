@@ -9,7 +9,7 @@
 //! exactly the commands before them.
 
 use super::effects::Effects;
-use super::keyspace::InPlace;
+use super::keyspace::{HashedString, InPlace, Payload};
 use super::level::cost;
 use super::limits::{Limits, Need};
 use super::pops::deleted_key;
@@ -201,6 +201,20 @@ impl Store {
                 self.delete(target, effects);
                 Outcome::Deleted
             }
+        }
+    }
+
+    /// Carries out a SET of a round, whose value is `string`.
+    #[cold]
+    pub(super) fn set_hashed(&mut self, command: &Command, string: HashedString, effects: &mut Effects) {
+        let Some(key) = command.key() else { return };
+        let target = self.open(key, effects);
+        let current = target.found.map(|place| Current::from(self.databases.at(place)));
+        match decide(command, current, self.now, self.settings.max_value_bytes) {
+            Some(Decision::Write(_, deadline)) => {
+                _ = self.write(target, Payload::Hashed(Box::new(string)), deadline, effects)
+            }
+            _ => _ = self.carry_out(command, None, effects),
         }
     }
 

@@ -65,7 +65,7 @@ mod write;
 pub(crate) use accounts::Permit;
 pub use accounts::{AccountTotals, Accounts, Rights};
 pub(crate) use collection::{Collection, Field, Slice, Stream};
-pub(crate) use copy::{Assembler, parts, shift_part};
+pub(crate) use copy::{Assembler, Held, Part, lent_parts, parts, shift_part};
 pub use copy::{CutActive, Invalid, Loader, RecordRef, Side, Tally, Walk};
 pub use effects::{Changes, Effects, Garbage, Removal};
 pub(crate) use events::Events;

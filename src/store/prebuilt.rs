@@ -5,16 +5,24 @@
 
 use std::collections::BTreeMap;
 
+use bytes::Bytes;
+
 use super::collection::Collection;
 use super::hash::Hashed;
+use super::keyspace::HashedString;
 use super::state::Store;
-use super::view::HEAVY_ELEMENTS;
+use super::view::{HEAVY_ELEMENTS, fills_entry};
+use crate::model::limits::MAX_VALUE_BYTES;
 use crate::model::{Command, Edit, Key, Kind, Mutation, RegistryChange, Round};
 
-/// The collections that a heavy round gives, built outside the store's lock. Each is found by the number of the first
-/// mutation of its run, and holds for a key of the given version.
+/// The values that a heavy round gives, built outside the store's lock.
 #[derive(Default)]
-pub(crate) struct Prebuilt(pub(super) BTreeMap<usize, (u64, Collection)>);
+pub(crate) struct Prebuilt {
+    /// Each is found by the number of the first mutation of its run, and holds for a key of the given version.
+    pub(super) collections: BTreeMap<usize, (u64, Collection)>,
+    /// The long strings, by the numbers of their mutations.
+    pub(super) strings: BTreeMap<usize, HashedString>,
+}
 
 /// The value of a key when a run begins.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -77,10 +85,10 @@ fn changes_unnamed_keys(mutation: &Mutation) -> bool {
 
 impl Store {
     /// Clones the collections that the runs of a heavy round begin from, as far as they are known.
-    pub(crate) fn prebuild(&self, round: &Round) -> Prebuilt {
+    pub(crate) fn prebuild(&self, round: &Round, entry_bytes: usize) -> Prebuilt {
         let mut clones = BTreeMap::new();
-        if round.element_count() <= HEAVY_ELEMENTS {
-            return Prebuilt(clones);
+        if entry_bytes as u64 <= MAX_VALUE_BYTES && round.element_count() <= HEAVY_ELEMENTS {
+            return Prebuilt::default();
         }
         let mut starts = BTreeMap::<&Key, Start>::new();
         for (number, mutation) in round.mutations.iter().enumerate() {
@@ -101,7 +109,7 @@ impl Store {
                 mutation.keys().map(|key| (key, if is_delete { Start::Absent } else { Start::Unknown })),
             );
         }
-        Prebuilt(clones)
+        Prebuilt { collections: clones, ..Prebuilt::default() }
     }
 
     /// The version of a key and its collection. A key that has none of this type counts as absent.
@@ -119,7 +127,7 @@ impl Prebuilt {
             return;
         }
         let steps = steps(round);
-        for (number, (_, collection)) in &mut self.0 {
+        for (number, (_, collection)) in &mut self.collections {
             match (&steps[*number], &round.mutations[*number]) {
                 (Step::First(edits), _) => collection.apply_all(edits),
                 (_, Mutation::Store { kind, elements, .. }) => {
@@ -130,7 +138,23 @@ impl Prebuilt {
         }
     }
 
+    /// Hashes the long strings of a round that was decoded from an entry of `entry_bytes`. This takes long.
+    pub(crate) fn build_strings(&mut self, round: &Round, entry_bytes: usize) {
+        for (number, mutation) in round.mutations.iter().enumerate() {
+            if let Mutation::Command(Command::Set { value, .. }) = mutation
+                && value.len() as u64 > MAX_VALUE_BYTES
+            {
+                let bytes = if fills_entry(value, entry_bytes) {
+                    value.clone()
+                } else {
+                    Bytes::copy_from_slice(value)
+                };
+                self.strings.insert(number, HashedString::of_long(bytes));
+            }
+        }
+    }
+
     pub(crate) fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.collections.is_empty() && self.strings.is_empty()
     }
 }

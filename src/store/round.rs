@@ -129,7 +129,10 @@ impl Store {
         }
         let limits = self.limits(&self.settings);
         for (number, (mutation, step)) in round.mutations.iter().zip(steps(round)).enumerate() {
-            self.mutate((mutation, step), prebuilt.0.remove(&number), effects);
+            match (mutation, prebuilt.strings.remove(&number)) {
+                (Mutation::Command(command), Some(string)) => self.set_hashed(command, string, effects),
+                _ => self.mutate((mutation, step), prebuilt.collections.remove(&number), effects),
+            }
         }
         self.maintain(touches, effects);
         let (swapped, later) = swapped_keys(&round.mutations);
@@ -191,7 +194,9 @@ impl Store {
     pub(crate) fn put_entry(&mut self, key: &Key, entry: Entry, effects: &mut Effects) {
         let target = self.open(key, effects);
         match entry.value {
-            Value::String(string) => _ = self.write(target, (&string).into(), entry.deadline, effects),
+            Value::String(string) => {
+                _ = self.write(target, Payload::of_string(&string), entry.deadline, effects)
+            }
             Value::Collection(collection) => self.put_collection(target, collection, entry.deadline, effects),
         }
     }

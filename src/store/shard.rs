@@ -13,15 +13,17 @@ use std::sync::Arc;
 
 use super::collection::Collection;
 use super::effects::Effects;
-use super::keyspace::{Payload, Place, Record, Stamp, WINDOW, cost_of};
+use super::keyspace::{InPlace, Payload, Place, Record, Stamp, WINDOW, cost_of};
 use super::level::{PURGE_SLOTS, cost};
 use super::limits::Need;
 use super::state::Store;
 use super::view::Stored;
-use crate::model::limits::MAX_DEADLINE_MS;
+use crate::model::codec::decode_import;
+use crate::model::limits::{MAX_DEADLINE_MS, MAX_RESULT_BYTES};
 use crate::model::{
-    Attempt, Catalog, Database, Edit, Import, Imported, Key, Kind, Level, Operation, Outcome, RegistryChange,
-    ShardId, ShardState, Slot, SlotRange, SlotSet, Timestamp, Transfer, Version, shift_deadlines,
+    Attempt, Catalog, Database, Edit, Import, Imported, Key, Kind, Level, Operation, Outcome, Patch,
+    RegistryChange, ShardId, ShardState, Slot, SlotRange, SlotSet, Timestamp, Transfer, Version,
+    shift_deadlines,
 };
 
 /// Slots that an export visits under one hold of the lock.
@@ -216,6 +218,10 @@ impl Store {
         let (database, hash) = (key.database(), self.databases.hash(key.as_bytes()));
         // A staged key stays even if its deadline has passed.
         let mut found = self.databases.find(hash, key);
+        if let Imported::Tail(_) | Imported::Unpack = content {
+            let place = found.filter(|_| self.level >= Level::LONG_VALUES).ok_or(Outcome::Aborted)?;
+            return self.continue_long(import, place, effects);
+        }
         let is_continued = matches!(content, Imported::Part { is_first: false, .. } | Imported::FieldTtls(_));
         if let Some(old) = found.take_if(|_| !is_continued) {
             self.discard(old, effects);
@@ -228,8 +234,8 @@ impl Store {
             Ok((Payload::from(collection), size))
         };
         let (payload, size) = match content {
-            Imported::Absent => return Ok(()),
-            Imported::String(value) => (Payload::from(value), value.len()),
+            Imported::Absent | Imported::Tail(_) | Imported::Unpack => return Ok(()),
+            Imported::String(value) => (Payload::of_string(value), value.len()),
             Imported::Part { kind, elements, .. } => part(*kind, &|old| old.appending(elements.clone()))?,
             Imported::FieldTtls(_) if self.level < Level::TAGS => return Err(Outcome::Aborted),
             Imported::FieldTtls(ttls) => part(Kind::Hash, &|_| {
@@ -252,6 +258,34 @@ impl Store {
         let recency = self.next_recency(None, self.class_for(key, payload.kind(), deadline));
         let stamp = Stamp { version: version.0, recency, deadline };
         self.databases.open(database).insert(hash, key.as_bytes(), payload, stamp);
+        Ok(())
+    }
+
+    /// Extends or unpacks the string at `place`, which holds a long import.
+    fn continue_long(&mut self, import: &Import, place: Place, effects: &mut Effects) -> Result<(), Outcome> {
+        let record = self.databases.at(place);
+        let length = record.long().map(|_| record.value().len()).ok_or(Outcome::Aborted)?;
+        let Imported::Tail(bytes) = &import.content else {
+            let long = decode_import(&record.string()).map_err(|_| Outcome::Aborted)?;
+            self.discard(place, effects);
+            return match long.content {
+                Imported::Tail(_) | Imported::Unpack => Err(Outcome::Aborted),
+                _ => self.import(&Import { ttl_ms: import.ttl_ms, ..long }, effects),
+            };
+        };
+        let mut totals = self.databases.totals();
+        totals.bytes += bytes.len() as u64;
+        if length + bytes.len() > MAX_RESULT_BYTES
+            || Need::over(totals, self.targets(&self.settings)).is_some()
+        {
+            return Err(Outcome::OutOfMemory);
+        }
+        let (version, class) = (record.version(), record.class());
+        let change = InPlace::Splice(&[Patch { offset: length, bytes: bytes.clone() }]);
+        self.displace_in_place(place, &change, effects);
+        let stamp = Stamp { version, recency: self.next_recency(None, class), deadline: None };
+        let hash = self.databases.hash(import.key.as_bytes());
+        self.databases[place.database].restamp(place.address, hash, stamp, change);
         Ok(())
     }
 

@@ -3,8 +3,7 @@
 use std::sync::Arc;
 
 use super::accounts::Records;
-use super::collection::Collection;
-use super::copy::{Cut, CutActive, RecordRef, Side, Walk};
+use super::copy::{Cut, CutActive, Held, RecordRef, Side, Walk};
 use super::effects::Effects;
 use super::globals::Globals;
 use super::registry::Registry;
@@ -28,19 +27,15 @@ impl Store {
     /// and stopping after `max_bytes` of keys and values (one entry at least). For one walker under a shared
     /// lock.
     pub fn walk(&self, max_slots: usize, max_bytes: usize, visit: &mut dyn FnMut(RecordRef<'_>)) -> Walk {
-        self.walk_all(max_slots, max_bytes, &mut |record, collection| {
-            if collection.is_none() {
-                visit(record);
-            }
-        })
+        self.walk_all(max_slots, max_bytes, &mut |record, held| record.visit_string(held, visit))
     }
 
-    /// As [`Store::walk`], with the collections. Their records have no value.
+    /// As [`Store::walk`], with the collections. The record of a [`Held`] value has none.
     pub(crate) fn walk_all(
         &self,
         max_slots: usize,
         max_bytes: usize,
-        visit: &mut dyn FnMut(RecordRef<'_>, Option<Collection>),
+        visit: &mut dyn FnMut(RecordRef<'_>, Option<Held>),
     ) -> Walk {
         match &self.cut {
             Some(cut) => cut.walk(&self.databases, max_slots, max_bytes, visit),

@@ -191,10 +191,11 @@ pub(super) fn write(store: &mut Store, steps: &[Step]) -> Effects {
     effects
 }
 
-pub(super) fn load(loader: &mut Loader, record: RecordRef<'_>, collection: Option<Collection>) {
-    match collection {
+pub(super) fn load(loader: &mut Loader, record: RecordRef<'_>, held: Option<Held>) {
+    match held.map(Held::into_value) {
         None => loader.push(record).unwrap(),
-        Some(collection) => {
+        Some(Value::String(string)) => loader.push(RecordRef { value: &string, ..record }).unwrap(),
+        Some(Value::Collection(collection)) => {
             parts(&collection)
                 .for_each(|part| loader.push_part(RecordRef { value: &part, ..record }).unwrap());
         }
@@ -253,7 +254,7 @@ proptest! {
 
             let decoded = decode_any(&encode_round(&crate::model::Tags::default(), Level::LATEST, at, &[], &round)).unwrap().1.unwrap();
             prop_assert_eq!(&decoded, &round);
-            let mut prebuilt = follower.prebuild(&decoded);
+            let mut prebuilt = follower.prebuild(&decoded, 0);
             prebuilt.build(&decoded);
             prop_assert!(follower.apply_round((at, &[]), &decoded, prebuilt, &mut Effects::new()));
             prop_assert_eq!(follower.state_hash(), leader.state_hash());
@@ -292,7 +293,7 @@ fn a_heavy_edit_keeps_earlier_edits_of_its_round() {
     let add = |from, count| Step::Add(key(0, "a"), Kind::Set, from, count);
     write(&mut store, &[add(0, 1)]);
     let (round, shown) = evaluate(&store, store.now(), &[vec![add(1, 1), add(2, view::HEAVY_ELEMENTS + 1)]]);
-    let mut prebuilt = store.prebuild(&round);
+    let mut prebuilt = store.prebuild(&round, 0);
     prebuilt.build(&round);
     assert!(!prebuilt.is_empty());
     assert!(store.apply_round((store.now(), &[]), &round, prebuilt, &mut Effects::new()));
@@ -309,7 +310,7 @@ fn a_heavy_edit_follows_the_replacement_of_its_key() {
         write(&mut store, &[Step::Add(a.clone(), Kind::Set, 0, 1), Step::Add(b.clone(), Kind::Set, 1, 1)]);
         let heavy = Step::Add(a.clone(), Kind::Set, 2, view::HEAVY_ELEMENTS + 1);
         let (round, shown) = evaluate(&store, store.now(), &[vec![replace, heavy]]);
-        let mut prebuilt = store.prebuild(&round);
+        let mut prebuilt = store.prebuild(&round, 0);
         prebuilt.build(&round);
         assert!(store.apply_round((store.now(), &[]), &round, prebuilt, &mut Effects::new()));
         assert_eq!(contents(&store), shown);

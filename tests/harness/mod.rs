@@ -10,6 +10,7 @@ pub mod events;
 pub mod http;
 pub mod layout;
 pub mod link;
+pub mod long;
 pub mod network;
 mod node;
 pub mod ports;

@@ -432,6 +432,37 @@ fn a_staged_write_ends_at_its_timeout() {
     });
 }
 
+/// Goal: a long value applies exactly once or is rejected, wherever the leader is cut off on its way.
+#[test]
+fn a_long_write_applies_whole_or_not_at_all() {
+    const BYTES: u64 = 17 << 20;
+    with_trio(13, async |trio, _| {
+        let [leader, ..] = trio.roles().await;
+        assert_eq!(trio.call(leader, "CONFIG SET proto-max-bulk-len 100mb").await, Reply::Null);
+        let mut applied = 0;
+        for delay_ms in [0, 20, 60, 150, 1_000] {
+            let [leader, a, b] = trio.roles().await;
+            let mut connection = trio.connect(a);
+            let request =
+                format!("*3\r\n$6\r\nAPPEND\r\n$4\r\nlong\r\n${BYTES}\r\n{}", "x".repeat(BYTES as usize));
+            let reply = tokio::spawn(async move { connection.call(&request).await });
+            sleep(Duration::from_millis(delay_ms)).await;
+            trio.cut(&[(leader, a), (a, leader), (leader, b), (b, leader)]);
+            let length = match reply.await.expect("no panic") {
+                Reply::Number(BYTES) => BYTES,
+                Reply::NotApplied => 0,
+                other => panic!("{other:?} after {delay_ms} ms"),
+            };
+            trio.net.heal();
+            trio.roles().await;
+            assert_eq!(trio.call(leader, "STRLEN long").await, Reply::Number(length));
+            trio.call(leader, "DEL long").await;
+            applied += length;
+        }
+        assert!(applied > 0);
+    });
+}
+
 /// Goal: a write on a connection that has gone silent gets its reply within the default quorum timeout.
 #[test]
 fn a_silent_connection_is_replaced_in_time() {

@@ -23,8 +23,8 @@ const CONNECT: Duration = Duration::from_secs(5);
 /// Longest time for an answer about a single key. The server gives up earlier.
 const ANSWER: Duration = Duration::from_secs(30);
 
-/// Largest answer that is taken.
-const MAX_ANSWER_BYTES: u64 = 64 << 20;
+/// Largest answer that is taken. The longest value fits, also in Base64.
+const MAX_ANSWER_BYTES: u64 = 256 << 20;
 
 /// Sends a request, and reads the whole answer.
 pub(crate) fn call(server: &Server, call: &Call<'_>) -> Result<Answer, Failure> {

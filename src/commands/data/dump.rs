@@ -26,10 +26,9 @@ struct Options {
 
 fn dump(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
     let now = view.now();
-    let value = view.get(&request.key(1)?)?.map(|entry| live(entry.value.clone(), now));
-    if let Some(Value::Collection(collection)) = &value {
-        view.reserve(collection.cost() as usize)?;
-    }
+    let entry = view.get(&request.key(1)?)?;
+    let (bytes, value) = (entry.map_or(0, Entry::size), entry.map(|entry| live(entry.value.clone(), now)));
+    view.reserve(bytes)?;
     output.bulk_or_null(value.as_ref().map(payload::encode));
     Ok(())
 }

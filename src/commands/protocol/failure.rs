@@ -27,8 +27,11 @@ impl Failure {
     /// There is no key to work on.
     pub(crate) const NO_SUCH_KEY: Failure = Failure::of("ERR no such key");
     /// The value would be longer than the store takes.
-    pub(crate) const TOO_LONG: Failure =
-        Failure::coded(Code::ValueTooLarge, "ERR string exceeds maximum allowed size (proto-max-bulk-len)");
+    pub(crate) const TOO_LONG: Failure = Failure::coded(
+        Code::ValueTooLarge,
+        "ERR string exceeds maximum allowed size (proto-max-bulk-len); `kvorum cluster settings --max-value-bytes` \
+         raises it up to 100 MiB",
+    );
 
     /// The client has not logged in, or its login has ended.
     pub(crate) const NO_LOGIN: Failure =

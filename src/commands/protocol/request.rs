@@ -99,6 +99,11 @@ impl<'a> Request<'a> {
         (from..self.len().max(from)).map(move |at| request.word(at))
     }
 
+    /// The size of the buffer that it shares with the requests around it.
+    pub(crate) fn buffer_bytes(&self) -> usize {
+        self.bytes.len()
+    }
+
     /// The same request for the keys of another database.
     pub(crate) fn in_database(self, database: Database) -> Request<'a> {
         Request { database, ..self }

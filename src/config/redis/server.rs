@@ -16,7 +16,6 @@ use crate::config::error::Error;
 use crate::config::load::{Found, Loaded, Sources, is_bundled, load_over};
 use crate::config::origin::Origin;
 use crate::disk::{Disk, is_writable, parent};
-use crate::model::limits::MAX_VALUE_BYTES;
 use crate::model::{
     Assignment, Database, Notifications, Parameter, RegistryChange, SETTINGS, SettingValue, SettingsChange,
     Storage,
@@ -343,7 +342,6 @@ impl RedisServer {
 
     fn read_cluster_settings(&mut self, given: &Directives) -> Result<(), Error> {
         self.set("store.eviction", "noeviction", Origin::Default);
-        self.set("store.max_value_bytes", MAX_VALUE_BYTES, Origin::Default);
         for setting in SETTINGS {
             let Some((name, text)) =
                 setting.redis_names.iter().find_map(|name| Some((*name, given.text(name)?)))

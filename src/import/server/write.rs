@@ -2,15 +2,20 @@
 
 use super::link::Link;
 use super::value::Kind;
-use crate::client::{Cmd, cmd};
+use crate::client::{Cmd, Value, cmd};
 use crate::import::error::KeyError;
 use crate::model::Database;
-use crate::model::limits::{MAX_KEY_BYTES, MAX_VALUE_BYTES};
+use crate::model::limits::{MAX_KEY_BYTES, MAX_LONG_VALUE_BYTES, MAX_VALUE_BYTES};
 
 pub(crate) const CONFLICT: &str = "the target has another value or TTL; --overwrite replaces it";
 
 /// Most commands for one key in a pipeline.
 const PIPELINE_COMMANDS: usize = 1_000;
+
+/// A long string is written in pieces of this size, because its staging as a whole would delay other writes.
+const PIECE_BYTES: usize = 1 << 20;
+
+pub(crate) const COPY_EVICTED: &str = "its temporary copy was evicted or deleted while it was written";
 
 /// Runs any number of commands for one key.
 pub(crate) fn send(target: &mut Link, commands: impl IntoIterator<Item = Cmd>) -> Result<(), KeyError> {
@@ -32,12 +37,33 @@ pub(crate) fn check_key(key: &[u8]) -> Result<(), String> {
     }
 }
 
-/// Rejects a size that no setting allows: a node closes the connection on a much longer word.
+/// Rejects a size that no setting allows.
 pub(crate) fn check_size(bytes: u64) -> Result<(), String> {
-    match bytes > MAX_VALUE_BYTES {
-        true => Err(format!("a value of {bytes} bytes exceeds Kvorum's maximum of {MAX_VALUE_BYTES}")),
+    match bytes > MAX_LONG_VALUE_BYTES {
+        true => Err(format!("a value of {bytes} bytes exceeds Kvorum's maximum of {MAX_LONG_VALUE_BYTES}")),
         false => Ok(()),
     }
+}
+
+/// Whether a string is written in [`pieces`].
+pub(crate) fn is_long(string: &[u8]) -> bool {
+    string.len() as u64 > MAX_VALUE_BYTES
+}
+
+/// The commands that write a string to the absent key `copy`. The last piece goes first, and gives the string its length. So
+/// a later one that replies with another length shows that the copy was lost meanwhile.
+pub(crate) fn pieces(copy: &[u8], string: &[u8]) -> impl Iterator<Item = Cmd> {
+    let pieces = string.chunks(PIECE_BYTES).enumerate().rev();
+    pieces.map(move |(number, piece)| cmd("SETRANGE").arg(copy).arg(number * PIECE_BYTES).arg(piece).take())
+}
+
+/// Writes a long string to `copy`.
+pub(crate) fn long_string(target: &mut Link, copy: &[u8], string: &[u8]) -> Result<(), KeyError> {
+    target.call(cmd("UNLINK").arg(copy))?;
+    pieces(copy, string).try_for_each(|piece| match target.call(&piece)? == Value::Int(string.len() as i64) {
+        true => Ok(()),
+        false => Err(COPY_EVICTED.to_owned().into()),
+    })
 }
 
 pub(crate) fn check_sizes(words: &[Vec<u8>]) -> Result<(), String> {

@@ -12,6 +12,7 @@ use crate::commands::{Conflict, Offer, glob};
 use crate::import::error::Error;
 use crate::import::server::order::Turn;
 use crate::import::server::store::now_ms;
+use crate::import::server::write;
 use crate::model::{Class, Database, Elements, EvictionRules, Key, Kind, Slot, StreamId, Timestamp, Victims};
 use crate::rdb::{Piece, payload};
 use crate::store::{Entry, Store, Stream, value_hash};
@@ -178,6 +179,7 @@ impl Old<'_> {
 impl Candidate {
     pub(super) fn is_large(&self) -> bool {
         self.entry.collection().is_some_and(|collection| collection.cost() > Offer::MAX_SMALL_BYTES)
+            || self.entry.string().is_some_and(|string| write::is_long(string))
     }
 
     /// Its turn among the keys that workers take from. `None` for a string or a hash.

@@ -11,6 +11,7 @@ use super::tally::{Fate, is_out_of_memory};
 use crate::client::{Cmd, Value, cmd};
 use crate::import::error::Error;
 use crate::import::server::layout::Layout;
+use crate::import::server::write;
 use crate::rdb::{self, Head, Item, payload};
 use crate::store::UNDO_RECORD_COST;
 
@@ -142,8 +143,23 @@ impl Writer<'_> {
     /// Builds a copy in pieces. Returns the reason if that fails.
     fn build_copy(&mut self, candidate: &Candidate) -> Result<Option<Fate>, Error> {
         let id = CopyId::random();
+        let reply = match candidate.entry.string() {
+            Some(string) => self.copy_string(candidate, id, string),
+            None => self.copy_collection(candidate, id),
+        };
+        self.copies.insert(candidate.slot.0, id);
+        if matches!(reply, Ok(Value::Okay)) {
+            return Ok(None);
+        }
+        self.discard(slice::from_ref(candidate))?;
+        Ok(Some(Fate::of(reply?)))
+    }
+
+    /// Returns `OK`, or the reply to the piece that has failed.
+    fn copy_collection(&mut self, candidate: &Candidate, id: CopyId) -> Result<Value, Error> {
         let mut reply = Ok(Value::Okay);
-        let sent = rdb::visit_entry(&Head::default(), &candidate.entry, &mut |item| {
+        // The reply tells why it has stopped.
+        _ = rdb::visit_entry(&Head::default(), &candidate.entry, &mut |item| {
             if let Item::Piece(_, piece) | Item::Last(_, piece) = item {
                 let payload = payload::encode_piece(&piece);
                 let command = self.restore(candidate, id, &payload).arg("APPEND").take();
@@ -152,12 +168,25 @@ impl Writer<'_> {
             }
             if matches!(reply, Ok(Value::Okay)) { Ok(()) } else { Err(rdb::Error::Stopped) }
         });
-        self.copies.insert(candidate.slot.0, id);
-        if sent.is_ok() {
-            return Ok(None);
+        reply
+    }
+
+    /// As [`Writer::copy_collection`]. The first piece takes all the room.
+    fn copy_string(&mut self, candidate: &Candidate, id: CopyId, string: &[u8]) -> Result<Value, Error> {
+        let name = self.name(candidate, id);
+        let mut expire =
+            candidate.entry.deadline.map(|deadline| cmd("PEXPIREAT").arg(&name).arg(deadline.0).take());
+        for piece in write::pieces(&name, string) {
+            match self.send(candidate.mode, &[Write::of(candidate, piece)])?.remove(0) {
+                Value::Int(length) if length == string.len() as i64 => {}
+                Value::Int(_) => return Ok(Value::Error(write::COPY_EVICTED.to_owned())),
+                error => return Ok(error),
+            }
+            if let Some(expire) = expire.take() {
+                self.socket.require(candidate.mode, &[expire])?;
+            }
         }
-        self.discard(slice::from_ref(candidate))?;
-        Ok(Some(Fate::of(reply?)))
+        Ok(Value::Okay)
     }
 
     /// Sends writes, and evicts for those that lack room if it may.

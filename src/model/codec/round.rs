@@ -38,7 +38,6 @@ use super::codes::{
 use super::decode::{DecodeError, Reader, decode_untagged, unknown};
 use super::encode::Writer;
 use super::tags::split_tags;
-use crate::model::limits::MAX_VALUE_BYTES;
 use crate::model::{
     Base, Edit, Element, Elements, Key, Kind, Level, LogEntry, Message, Mutation, Patch, Premises,
     RegistryChange, Round, Signal, Swap, Tags, Timestamp, Touch,
@@ -290,7 +289,7 @@ impl Reader<'_> {
 
     fn patch(&mut self) -> Result<Patch, DecodeError> {
         let patch = Patch { offset: self.position()?, bytes: self.binary("a patch")? };
-        let is_within = patch.offset.saturating_add(patch.bytes.len()) as u64 <= MAX_VALUE_BYTES;
+        let is_within = patch.offset.saturating_add(patch.bytes.len()) as u64 <= self.level.max_value_bytes();
         if is_within { Ok(patch) } else { Err(self.malformed("a patch within the longest string")) }
     }
 

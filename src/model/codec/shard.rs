@@ -14,7 +14,7 @@
 //!           [17, bytes]                                    Evict, from level 7 on
 //!           [18, bytes for normal keys, for last keys]     Shrink, from level 8 on
 //! import    [key, version, TTL or nil, form, content]      form 0 absent, 1 string, 2 * type first part, + 1 later part,
-//!                                                          64 TTLs of fields
+//!                                                          64 TTLs of fields; from level 8 on 65 tail, 66 unpack
 //! catalog   [id, epoch, layout, [shard ..], [move ..], cancelled, rate, failure, rules, next]
 //! shard     [id, cluster, phase, slots, [[node, peer address, Redis address] ..]]
 //! move      [id, from, to, start, end, bytes]
@@ -50,6 +50,8 @@ const PARTS: [usize; 18] = [4, 5, 2, 2, 5, 2, 3, 5, 6, 3, 3, 3, 3, 2, 2, 1, 2, 3
 
 /// The form of an import that holds the times to live of fields.
 const FORM_FIELD_TTLS: u8 = 64;
+const FORM_TAIL: u8 = 65;
+const FORM_UNPACK: u8 = 66;
 
 type Decoded<T> = Result<T, DecodeError>;
 
@@ -169,6 +171,8 @@ impl Writer {
                 (2 * *kind as u64 + u64::from(!is_first), elements.as_bytes())
             }
             Imported::FieldTtls(fields) => (FORM_FIELD_TTLS.into(), fields.as_bytes()),
+            Imported::Tail(bytes) => (FORM_TAIL.into(), &bytes[..]),
+            Imported::Unpack => (FORM_UNPACK.into(), &[][..]),
         };
         self.uint(form);
         self.binary(bytes);
@@ -364,7 +368,9 @@ impl Reader<'_> {
         let (key, version, ttl_ms) = (self.key()?, Version(self.number()?), self.optional("a time to live")?);
         let content = match self.code("a form")? {
             0 if self.binary("no content")?.is_empty() => Imported::Absent,
-            0 => return Err(self.malformed("no content")),
+            FORM_UNPACK if self.binary("no content")?.is_empty() => Imported::Unpack,
+            0 | FORM_UNPACK => return Err(self.malformed("no content")),
+            FORM_TAIL => Imported::Tail(self.binary("a value")?),
             1 => Imported::String(self.binary("a value")?),
             FORM_FIELD_TTLS => Imported::FieldTtls(self.elements()?),
             form => Imported::Part {

@@ -42,7 +42,11 @@ pub(crate) struct Part {
 
 /// Joins the parts of a staged entry.
 #[derive(Default)]
-pub(crate) struct Assembly(Vec<u8>);
+pub(crate) struct Assembly {
+    bytes: Vec<u8>,
+    /// The entry that the parts are expected to give, and how many of its bytes they have matched.
+    expected: Option<(Bytes, usize)>,
+}
 
 /// Encodes the parts of an entry, each when it is needed.
 pub(crate) fn encode_parts(entry: Bytes) -> impl Iterator<Item = Bytes> {
@@ -81,19 +85,42 @@ impl Part {
     pub(crate) fn is_first(&self) -> bool {
         self.offset == 0
     }
+
+    /// The length of the whole entry.
+    pub(crate) fn total_bytes(&self) -> usize {
+        self.total
+    }
 }
 
 impl Assembly {
+    /// For the node that has cut `entry` into parts. It copies nothing as long as the parts equal that.
+    pub(crate) fn expecting(entry: Bytes) -> Assembly {
+        Assembly { bytes: Vec::new(), expected: Some((entry, 0)) }
+    }
+
     /// Adds a part, and returns the entry if it is whole now. A part that is out of order drops all that came before.
     pub(crate) fn push(&mut self, part: &Part) -> Option<Bytes> {
+        if let Some((entry, matched)) = self.expected.take() {
+            if part.total == entry.len()
+                && part.offset == matched
+                && entry[matched..].starts_with(&part.bytes)
+            {
+                self.expected = Some((entry, matched + part.bytes.len()));
+                return self
+                    .expected
+                    .take_if(|(entry, matched)| *matched == entry.len())
+                    .map(|(entry, _)| entry);
+            }
+            self.bytes = entry[..matched].to_vec();
+        }
         if part.is_first() {
-            self.0 = Vec::with_capacity(part.total);
-        } else if part.offset != self.0.len() {
-            self.0 = Vec::new();
+            self.bytes = Vec::with_capacity(part.total);
+        } else if part.offset != self.bytes.len() {
+            self.bytes = Vec::new();
             return None;
         }
-        self.0.extend_from_slice(&part.bytes);
-        (self.0.len() == part.total).then(|| std::mem::take(&mut self.0).into())
+        self.bytes.extend_from_slice(&part.bytes);
+        (self.bytes.len() == part.total).then(|| std::mem::take(&mut self.bytes).into())
     }
 }
 
@@ -132,5 +159,22 @@ mod tests {
         assert!(
             [&[0, 1][..], &[1, 2], &[0, 2], &[0, 1, 1, 2]].into_iter().all(|order| assemble(order).is_none())
         );
+    }
+
+    /// Goal: the parts alone decide the entry. One that was expected only saves the copy.
+    #[test]
+    fn an_expected_entry_is_shared_only_if_it_is_equal() {
+        let entry = Bytes::from_iter((0..2 * PART_BYTES + 5).map(|n| (n % 251) as u8));
+        let assemble = |expected: Bytes| {
+            let mut assembly = Assembly::expecting(expected);
+            parts(&entry).iter().find_map(|part| assembly.push(part)).unwrap()
+        };
+        assert_eq!(assemble(entry.clone()).as_ptr(), entry.as_ptr());
+        for at in [0, PART_BYTES, entry.len() - 1] {
+            let mut other = entry.to_vec();
+            other[at] ^= 1;
+            assert!(assemble(other.into()) == entry);
+        }
+        assert!(assemble(entry.slice(..PART_BYTES)) == entry);
     }
 }

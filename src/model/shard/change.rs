@@ -134,6 +134,10 @@ pub(crate) enum Imported {
     },
     /// The times to live of fields of a hash, after its parts. From level 5 on.
     FieldTtls(Elements),
+    /// More bytes for a string that holds a long import, encoded. From level 8 on.
+    Tail(Bytes),
+    /// Replaces such a string by the import that it holds. From level 8 on.
+    Unpack,
 }
 
 impl ShardChange {
@@ -158,8 +162,8 @@ impl Import {
     /// An upper bound for its size in the log.
     pub(crate) fn size(&self) -> usize {
         let content = match &self.content {
-            Imported::Absent => 0,
-            Imported::String(value) => value.len(),
+            Imported::Absent | Imported::Unpack => 0,
+            Imported::String(value) | Imported::Tail(value) => value.len(),
             Imported::Part { elements, .. } | Imported::FieldTtls(elements) => elements.as_bytes().len(),
         };
         IMPORT_BYTES + self.key.as_bytes().len() + content

@@ -25,9 +25,14 @@ impl Prepared {
         store: &RwLock<Store>,
     ) -> Result<Prepared, DecodeError> {
         let read = || decode(bytes, max_level);
-        let (tags, entry, round) = if bytes.len() > LONG_ENTRY_BYTES { run_long(read) } else { read() }?;
+        let (mut tags, entry, round) = if bytes.len() > LONG_ENTRY_BYTES { run_long(read) } else { read() }?;
         let round = round.map(|round| {
-            let mut prebuilt = store.read().prebuild(&round);
+            let mut prebuilt = store.read().prebuild(&round, bytes.len());
+            if bytes.len() > LONG_ENTRY_BYTES {
+                run_long(|| prebuilt.build_strings(&round, bytes.len()));
+                // A splice changes a string in place only if nothing else holds its buffer.
+                tags.replies.iter_mut().for_each(|reply| *reply = Bytes::copy_from_slice(reply));
+            }
             if !prebuilt.is_empty() {
                 run_long(|| prebuilt.build(&round));
             }

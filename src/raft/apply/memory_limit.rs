@@ -10,6 +10,7 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use tokio::time::{sleep, timeout};
 
 use super::replica::Replica;
 use crate::model::{Answer, Ceiling, Class, Command, Kind, Level, Operation, Query, Transaction, User};
@@ -18,6 +19,13 @@ use crate::store::{Store, cost};
 
 /// A value is copied this many times after its request: into the entry, the buffer of the log, and the store.
 const VALUE_COPIES: u64 = 3;
+
+/// A long request needs this many times its size: for itself or its entry, and for the next copy.
+const LONG_COPIES: u64 = 2;
+
+/// The samples may still show the last long write. The next one waits this long for them, and looks this often.
+const SPARE_TIMEOUT: Duration = Duration::from_millis(500);
+const SPARE_INTERVAL: Duration = Duration::from_millis(10);
 
 /// An eviction goes this fraction below the ceiling, so that not every entry needs one.
 const EVICTION_DIVISOR: u64 = 256;
@@ -50,6 +58,22 @@ pub(crate) struct MemoryLimit {
     peers: Mutex<Option<Vec<Estimate>>>,
     /// The lowest capacity among them, for the check of each write.
     peer_capacity_bytes: AtomicU64,
+    /// The least memory that one of them can spare for a write.
+    peer_spare_bytes: AtomicU64,
+    /// The long requests of other nodes.
+    reserved_bytes: Arc<AtomicU64>,
+}
+
+/// The memory of a long request of another node, until it is dropped.
+pub(crate) struct Reservation {
+    bytes: u64,
+    total: Arc<AtomicU64>,
+}
+
+impl Drop for Reservation {
+    fn drop(&mut self) {
+        self.total.fetch_sub(self.bytes, Relaxed);
+    }
 }
 
 impl MemoryLimit {
@@ -67,6 +91,8 @@ impl MemoryLimit {
             sole_capacity_bytes: AtomicU64::default(),
             peers: Mutex::default(),
             peer_capacity_bytes: AtomicU64::new(u64::MAX),
+            peer_spare_bytes: AtomicU64::new(u64::MAX),
+            reserved_bytes: Arc::default(),
         };
         limit.resize(sizing.container_bytes);
         limit
@@ -215,6 +241,48 @@ impl MemoryLimit {
         self.sizing().spare_bytes(self.resident_bytes())
     }
 
+    /// The same for the leader's report, if there is a container.
+    pub(crate) fn reported_spare_bytes(&self) -> Option<u64> {
+        self.sizing().container_bytes.map(|_| self.spare_bytes())
+    }
+
+    pub(crate) fn peer_spare_bytes(&self) -> u64 {
+        self.peer_spare_bytes.load(Relaxed)
+    }
+
+    pub(crate) fn set_peer_spare_bytes(&self, bytes: u64) {
+        self.peer_spare_bytes.store(bytes, Relaxed);
+    }
+
+    /// The memory that every voter can spare, as far as this node knows.
+    pub(crate) fn least_spare_bytes(&self) -> u64 {
+        self.spare_bytes().min(self.peer_spare_bytes())
+    }
+
+    /// Waits briefly until `spare` suffices for a long request of `bytes`. Returns whether it does.
+    pub(crate) async fn wait_for_spare(&self, bytes: usize, spare: fn(&MemoryLimit) -> u64) -> bool {
+        let wait = async {
+            while spare(self) < LONG_COPIES * bytes as u64 {
+                sleep(SPARE_INTERVAL).await;
+            }
+        };
+        timeout(SPARE_TIMEOUT, wait).await.is_ok()
+    }
+
+    /// Sets memory aside for a long request of another node, if there is enough.
+    pub(crate) fn reserve(&self, bytes: usize) -> Option<Reservation> {
+        let bytes = bytes as u64;
+        // The samples do not show the others before their pieces have arrived.
+        let others = self.reserved_bytes.fetch_add(bytes, Relaxed);
+        let reservation = Reservation { bytes, total: Arc::clone(&self.reserved_bytes) };
+        (others + LONG_COPIES * bytes <= self.spare_bytes()).then_some(reservation)
+    }
+
+    /// The memory of writes on their way into the store, apart from that of this node's clients.
+    pub(crate) fn transit_bytes(&self) -> u64 {
+        self.reserved_bytes.load(Relaxed) + LONG_COPIES * self.replica.staging.bytes()
+    }
+
     pub(crate) fn is_critical(&self) -> bool {
         self.resident_bytes() >= self.sizing().critical_bytes(self.replica.readings.is_cache())
     }
@@ -242,12 +310,13 @@ impl MemoryLimit {
         queued_bytes: impl FnOnce() -> u64,
     ) -> bool {
         let ceiling = self.ceiling_bytes().map(below);
-        if self.sizing().container_bytes.is_none() && ceiling.is_none() {
+        if self.sizing().container_bytes.is_none() && ceiling.is_none() && self.peer_spare_bytes() == u64::MAX
+        {
             return true;
         }
         let stores = transaction.commands.iter().filter(|command| command.stores_value());
         let bytes: u64 = stores.clone().map(|command| cost(0, command.size())).sum();
-        if self.is_critical() || VALUE_COPIES * bytes > self.spare_bytes() {
+        if self.is_critical() || VALUE_COPIES * bytes > self.least_spare_bytes() {
             return bytes == 0;
         }
         let free = match ceiling.filter(|ceiling| self.replica.readings.bytes() + bytes > *ceiling) {

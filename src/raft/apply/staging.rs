@@ -19,12 +19,26 @@ type Result = std::result::Result<Prepared, DecodeError>;
 
 /// The staged entry of a replica, if it has one.
 #[derive(Default)]
-pub(crate) struct Staging(Mutex<Option<Staged>>);
+pub(crate) struct Staging {
+    current: Mutex<Option<Staged>>,
+    /// The entry whose first part this node has proposed.
+    expected: Mutex<Option<Bytes>>,
+}
+
+/// Dropping this frees an entry whose parts never came.
+pub(crate) struct Expectation<'a>(&'a Staging);
+
+impl Drop for Expectation<'_> {
+    fn drop(&mut self) {
+        *self.0.expected.lock() = None;
+    }
+}
 
 struct Staged {
     /// The entry before the first part.
     before: Option<LogId>,
     assembly: Assembly,
+    total_bytes: u64,
     /// Set once all parts have arrived. The token is cancelled when the task ends.
     task: Option<(JoinHandle<Result>, CancellationToken)>,
 }
@@ -37,9 +51,14 @@ impl Staging {
         last: Option<LogId>,
         prepare: impl FnOnce(Bytes) -> Result + Send + 'static,
     ) {
-        let mut current = self.0.lock();
+        let mut current = self.current.lock();
         if part.is_first() {
-            *current = Some(Staged { before: last, assembly: Assembly::default(), task: None });
+            *current = Some(Staged {
+                before: last,
+                assembly: self.expected.lock().take().map_or_else(Assembly::default, Assembly::expecting),
+                total_bytes: part.total_bytes() as u64,
+                task: None,
+            });
         }
         let Some(staged) = current.as_mut() else { return };
         staged.task = staged.assembly.push(part).map(|entry| {
@@ -53,9 +72,20 @@ impl Staging {
         });
     }
 
+    /// As leader: announces the entry of the next parts, so that it needs no second copy.
+    pub(crate) fn expect_entry(&self, entry: Bytes) -> Expectation<'_> {
+        *self.expected.lock() = Some(entry);
+        Expectation(self)
+    }
+
+    /// The length of the staged entry; 0 if there is none.
+    pub(super) fn bytes(&self) -> u64 {
+        self.current.lock().as_ref().map_or(0, |staged| staged.total_bytes)
+    }
+
     /// Waits until the staged entry is prepared. Returns at once if there is no whole one.
     pub(crate) async fn built(&self) {
-        let ended = self.0.lock().as_ref().and_then(|staged| Some(staged.task.as_ref()?.1.clone()));
+        let ended = self.current.lock().as_ref().and_then(|staged| Some(staged.task.as_ref()?.1.clone()));
         if let Some(ended) = ended {
             ended.cancelled().await;
         }
@@ -63,7 +93,7 @@ impl Staging {
 
     /// The prepared entry, for its commit. `None` if a part is missing. The staging goes on until [`Staging::end`].
     pub(super) async fn take(&self) -> Option<Result> {
-        let (task, _) = self.0.lock().as_mut()?.task.take()?;
+        let (task, _) = self.current.lock().as_mut()?.task.take()?;
         match task.await {
             Ok(prepared) => Some(prepared),
             Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
@@ -74,11 +104,11 @@ impl Staging {
 
     /// Call it whenever the position of the replica moves on by anything but a part.
     pub(super) fn end(&self) {
-        *self.0.lock() = None;
+        *self.current.lock() = None;
     }
 
     /// The entry that a snapshot stands for, if `last` is the last applied one.
     pub(super) fn snapshot_position(&self, last: Option<LogId>) -> Option<LogId> {
-        self.0.lock().as_ref().map_or(last, |staged| staged.before)
+        self.current.lock().as_ref().map_or(last, |staged| staged.before)
     }
 }

@@ -182,6 +182,7 @@ impl Members {
             capacity_bytes: Some(estimate.bytes).filter(|bytes| *bytes < u64::MAX),
             sole_capacity_bytes: Some(estimate.sole_bytes).filter(|bytes| *bytes != estimate.bytes),
             advised_bytes: memory.advised_bytes(),
+            spare_bytes: memory.reported_spare_bytes(),
             is_unwatched: !self.replica.is_watched(),
             election_max_ms: Some(self.raft.config().election_timeout_max),
         }

@@ -23,9 +23,9 @@ use crate::raft::log::sync_wal;
 use crate::raft::outbound::{HEARTBEAT_TIMEOUT, Roster, clocks_message, convert};
 use crate::raft::peer::message::{
     self, Envelope, Forward, Forwarded, PeerRequest, PeerResponse, ReadAt, StreamedRequest, StreamedResponse,
-    TransactionTrace, frames, reply_frames, together,
+    TransactionTrace, bounded_frames, reply_frames, together,
 };
-use crate::raft::peer::{Messages, Rejection, SHARD_GROUP};
+use crate::raft::peer::{Joiner, Messages, Rejection, SHARD_GROUP};
 use crate::raft::proposal::WriteOptions;
 use crate::raft::propose::ForwardedWrite;
 use crate::raft::read::ReadBarrier;
@@ -169,7 +169,33 @@ impl Dispatcher {
         } else {
             MAX_CONCURRENT_REQUESTS
         };
-        asked.flat_map_unordered(limit, move |asked| dispatcher.answers(envelope, asked)).map(Ok).boxed()
+        let mut joiner = Joiner::new();
+        let answers = move |asked: StreamedRequest| {
+            if asked.piece.is_none() {
+                return dispatcher.answers(envelope, asked);
+            }
+            let number = asked.number;
+            let reserve = |bytes| {
+                dispatcher.member()?.barrier.leader.batcher.memory.reserve(bytes).ok_or(Rejection::Memory)
+            };
+            match joiner.push(asked, reserve) {
+                Ok(Some(whole)) => dispatcher.answers(envelope, whole),
+                Ok(None) => stream::empty().boxed(),
+                Err(rejection) => stream::iter([dispatcher.reject(number, rejection)]).boxed(),
+            }
+        };
+        asked.flat_map_unordered(limit, answers).map(Ok).boxed()
+    }
+
+    /// Counts a rejection, and returns the response to the request with this number.
+    fn reject(&self, number: u64, rejection: Rejection) -> StreamedResponse {
+        self.count(rejection);
+        StreamedResponse {
+            number,
+            refused: rejection.name().to_owned(),
+            last: true,
+            ..StreamedResponse::default()
+        }
     }
 
     /// The answer to one request, in parts.
@@ -178,12 +204,9 @@ impl Dispatcher {
         envelope: Envelope,
         asked: StreamedRequest,
     ) -> BoxStream<'static, StreamedResponse> {
-        let StreamedRequest { number, request, forward, shard } = asked;
+        let StreamedRequest { number, request, forward, shard, .. } = asked;
         let part = move || StreamedResponse { number, ..StreamedResponse::default() };
-        let refused = move |refusal: Rejection, dispatcher: &Dispatcher| {
-            dispatcher.count(refusal);
-            StreamedResponse { refused: refusal.name().to_owned(), last: true, ..part() }
-        };
+        let refused = move |refusal: Rejection, dispatcher: &Dispatcher| dispatcher.reject(number, refusal);
         if let Some(request) = shard {
             return match self.shards.get() {
                 Some(handler) => shards::answer(number, handler(request)),
@@ -405,7 +428,7 @@ impl MemberHandles {
             return self.evaluate(writes.zip(forward.batches));
         }
         let results = Arc::clone(&self.barrier.leader.batcher).write_many(writes.collect());
-        Ok(results.flat_map(|(place, result)| stream::iter(frames(place as u32, result))).boxed())
+        Ok(results.flat_map(|(place, result)| stream::iter(bounded_frames(place as u32, result))).boxed())
     }
 
     /// Runs forwarded batches in rounds.

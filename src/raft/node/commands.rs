@@ -7,9 +7,11 @@ use tokio::time::Instant;
 use super::handle::{Consistency, Node};
 use crate::boxed::boxed;
 use crate::commands::{Batch, Replies};
+use crate::model::limits::MAX_ROUND_BYTES;
 use crate::model::{Demand, Key, Principal, Timestamp, Touch};
 use crate::raft::apply::{StreamMarks, Waiter};
 use crate::raft::proposal::WriteOptions;
+use crate::raft::propose::forward_long;
 use crate::raft::read::Route;
 use crate::raft::{ReadError, WriteError};
 use crate::store::{Fault, View};
@@ -65,6 +67,9 @@ impl Node {
                 match route {
                     Route::Here(_) => {
                         self.group.barrier.evaluate(batch, options, Stages::begin("queue")).await
+                    }
+                    Route::There(_, handle) if batch.size() > MAX_ROUND_BYTES => {
+                        boxed(forward_long(*handle, batch, self.level(), options)).await
                     }
                     Route::There(id, handle) => {
                         // Boxed, so that the leader moves a smaller future.

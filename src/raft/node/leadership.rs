@@ -183,7 +183,8 @@ impl Leadership {
             .collect();
         // An entry has the level of the store before it, and a lower level has no encoding for these changes.
         if changes.is_empty() || self.replica.level() >= self.first_level {
-            let settings = Settings { eviction: policy.base(), ..self.seed };
+            let max_value_bytes = self.seed.max_value_bytes.min(self.first_level.max_value_bytes());
+            let settings = Settings { eviction: policy.base(), max_value_bytes, ..self.seed };
             transaction.commands.insert(0, Command::Initialize { hash_seed: random_id(), settings });
             transaction.commands.extend(changes);
         }

@@ -7,6 +7,7 @@ use super::handle::Node;
 use crate::allocator::without_thread_cache;
 use crate::clock::ticks;
 use crate::model::Transaction;
+use crate::raft::apply::MemoryLimit;
 use crate::sizing::{Estimate, MemoryUse, Sizing};
 use crate::store::Effects;
 
@@ -90,6 +91,16 @@ impl Node {
         self.group.batcher.memory.spare_bytes()
     }
 
+    /// Whether this node has the memory to receive a long request of `bytes`. It may wait briefly for that.
+    pub(crate) async fn has_memory_to_receive(&self, bytes: usize) -> bool {
+        self.group.batcher.memory.wait_for_spare(bytes, MemoryLimit::spare_bytes).await
+    }
+
+    /// The memory of writes on their way into the store, apart from that of this node's clients.
+    pub(crate) fn transit_bytes(&self) -> u64 {
+        self.group.batcher.memory.transit_bytes()
+    }
+
     /// Whether this node has the memory for a transaction. The leader checks a forwarded one again.
     pub(crate) fn has_memory_for(&self, transaction: &Transaction) -> bool {
         self.group.batcher.has_memory_for(transaction)
@@ -111,9 +122,19 @@ impl Group {
         Some(others.map(|id| (id, estimate(id).unwrap_or(Estimate::UNBOUNDED))).collect())
     }
 
+    /// As leader: the least memory that another voter can spare for a write.
+    fn peer_spare_bytes(&self) -> Option<u64> {
+        self.batcher.term()?;
+        let membership = self.hard_state.membership()?;
+        let present =
+            membership.voter_ids().filter(|id| *id != self.leader.node && self.members.is_present(*id));
+        present.filter_map(|id| self.leader.roster.report(id)?.spare_bytes).min()
+    }
+
     /// Follows the memory of the voters, and warns once of each shortage.
     pub(super) fn follow_voters(&self, warnings: &mut Warnings) {
         let memory = &self.batcher.memory;
+        memory.set_peer_spare_bytes(self.peer_spare_bytes().unwrap_or(u64::MAX));
         let peers = self.peer_estimates();
         memory.set_peers(peers.as_ref().map(|peers| peers.iter().map(|(_, estimate)| *estimate).collect()));
         let (Some(held_bytes), Some(limits)) = (memory.held_bytes(), memory.effective_limits()) else {

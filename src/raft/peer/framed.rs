@@ -43,6 +43,9 @@ const HEAD_BYTES: usize = 4;
 /// The size of each buffer, and of the longest message from a host that has not shown the secret.
 const BUFFER_BYTES: usize = 64 << 10;
 
+/// Other tasks run after a message of this size. The budget of a task counts reads, however long they are.
+const YIELD_BYTES: usize = 1 << 20;
+
 pub(super) const PING_INTERVAL: Duration = Duration::from_millis(500);
 
 /// A client gives up an open connection that is silent for this long. A write then has time left to learn its outcome
@@ -158,6 +161,9 @@ impl Reader {
         } else {
             Bytes::copy_from_slice(&message)
         };
+        if length >= YIELD_BYTES {
+            tokio::task::yield_now().await;
+        }
         T::decode(bytes).map(Some).map_err(io::Error::other)
     }
 

@@ -71,11 +71,15 @@ pub(crate) enum Rejection {
     Stopping,
     #[error("the member has lost acknowledged entries")]
     RolledBack,
+    #[error("the node has too little free memory for the request")]
+    Memory,
+    #[error("the request arrives too slowly for its timeout")]
+    Slow,
 }
 
 impl Rejection {
     /// All reasons.
-    const ALL: [Rejection; 13] = [
+    const ALL: [Rejection; 15] = [
         Rejection::Secret,
         Rejection::Malformed,
         Rejection::Cluster,
@@ -89,6 +93,8 @@ impl Rejection {
         Rejection::Starting,
         Rejection::Stopping,
         Rejection::RolledBack,
+        Rejection::Memory,
+        Rejection::Slow,
     ];
 
     /// The name in messages and metrics.
@@ -107,6 +113,8 @@ impl Rejection {
             Rejection::Starting => "starting",
             Rejection::Stopping => "stopping",
             Rejection::RolledBack => "rolled-back",
+            Rejection::Memory => "memory",
+            Rejection::Slow => "slow",
         }
     }
 

@@ -32,11 +32,13 @@ use super::error::CallError;
 use super::framed::{Framed, MAX_MESSAGE_BYTES, Messages, PING_INTERVAL, SILENCE_TIMEOUT};
 use super::guard::Rejection;
 use super::multiplex::{Answers, MultiplexedStream};
+use super::pieces;
 use super::secret::Secret;
 use super::transport::{Connection, Transport};
 use crate::boxed::boxed;
 use crate::model::Level;
-use crate::raft::peer::message::{self, Envelope, Forward, Opening, StreamedRequest};
+use crate::model::limits::MAX_ROUND_BYTES;
+use crate::raft::peer::message::{self, Envelope, Forward, Opening, StreamedRequest, StreamedResponse};
 use bytes::Bytes;
 
 /// The group in the envelope of a stream between shards. No raft group has this number.
@@ -175,33 +177,40 @@ impl Link {
         self.0.forwards.ask(envelope, open, question).await
     }
 
+    /// Sends a request in [`pieces`], which must arrive within `timeout`. After an error, nothing was sent.
+    pub(crate) async fn send_long(
+        &self,
+        envelope: &Envelope,
+        request: StreamedRequest,
+        timeout: Duration,
+    ) -> Result<Messages<StreamedResponse>, CallError> {
+        let messages = pieces::cut(request, timeout).ok_or(CallError::Refused(Rejection::Malformed))?;
+        // Only a framed connection stops sending once its responses are dropped.
+        let envelope = Envelope { level: Level::LONG_VALUES.0.into(), ..*envelope };
+        self.stream(&self.0.writes, CONVERSE_PATH, envelope, messages).await.map_err(unsent)
+    }
+
     /// Sends a request to a node of another shard, and waits for the response. `can_settle` tells whether the shard has
-    /// other members that can report the outcome of a write.
-    pub(crate) async fn ask_shard(&self, request: Bytes, can_settle: bool) -> Result<Bytes, CallError> {
+    /// other members that can report the outcome of a write. A long request may take half of the time that is `left`.
+    pub(crate) async fn ask_shard(
+        &self,
+        request: Bytes,
+        can_settle: bool,
+        left: Duration,
+    ) -> Result<Bytes, CallError> {
+        let is_long = request.len() > (MAX_ROUND_BYTES + MAX_MESSAGE_BYTES) / 2;
         let (channel, stream) = match &self.0.settled {
             (channel, stream) if can_settle => (channel, stream),
             _ => (&self.0.writes, &self.0.forwards),
         };
         let envelope = Envelope { group: SHARD_GROUP, ..Envelope::default() };
         let question = StreamedRequest { shard: Some(request), ..StreamedRequest::default() };
-        let open = |questions| self.stream(channel, CONVERSE_PATH, envelope, questions);
-        // No request is sent before its stream is open.
-        let mut answers = stream.ask(&envelope, open, question).await.map_err(|error| match error {
-            CallError::Lost(reason) => CallError::Unsent(reason),
-            error => error,
-        })?;
-        let mut response = Vec::new();
-        loop {
-            let part = answers.next().await.ok_or_else(|| CallError::Lost("the connection broke".into()))?;
-            match Rejection::named(&part.refused) {
-                Some(refusal) => return Err(CallError::Refused(refusal)),
-                None if part.last && response.is_empty() => return Ok(part.shard),
-                None => response.extend_from_slice(&part.shard),
-            }
-            if part.last {
-                return Ok(response.into());
-            }
+        if is_long {
+            let parts = boxed(self.send_long(&envelope, question, left / 2)).await?;
+            return boxed(shard_response(parts.filter_map(|part| std::future::ready(part.ok())))).await;
         }
+        let open = |questions| self.stream(channel, CONVERSE_PATH, envelope, questions);
+        shard_response(stream.ask(&envelope, open, question).await.map_err(unsent)?).await
     }
 
     /// The stream of questions that the caller's runtime drives.
@@ -322,6 +331,27 @@ impl Link {
         }
         request
     }
+}
+
+/// Joins the parts of the response of another shard.
+async fn shard_response(mut parts: impl Stream<Item = StreamedResponse> + Unpin) -> Result<Bytes, CallError> {
+    let mut response = Vec::new();
+    loop {
+        let part = parts.next().await.ok_or_else(|| CallError::Lost("the connection broke".into()))?;
+        match Rejection::named(&part.refused) {
+            Some(refusal) => return Err(CallError::Refused(refusal)),
+            None if part.last && response.is_empty() => return Ok(part.shard),
+            None => response.extend_from_slice(&part.shard),
+        }
+        if part.last {
+            return Ok(response.into());
+        }
+    }
+}
+
+/// For the error of opening a stream: no request is sent before that.
+fn unsent(error: CallError) -> CallError {
+    if let CallError::Lost(reason) = error { CallError::Unsent(reason) } else { error }
 }
 
 fn is_framed(envelope: &Envelope) -> bool {

@@ -16,6 +16,7 @@ mod guard;
 mod link;
 pub(crate) mod message;
 mod multiplex;
+mod pieces;
 mod secret;
 mod tls;
 pub(crate) mod transport;
@@ -30,6 +31,7 @@ pub(crate) use link::{
     APPEND_PATH, CALL_PATH, CONVERSE_PATH, ENVELOPE_HEADER, INSTALL_PATH, KEEP_ALIVE_TIMEOUT, Link,
     SECRET_HEADER, SHARD_GROUP,
 };
+pub(crate) use pieces::Joiner;
 pub(crate) use secret::Secret;
 pub(crate) use tls::Tls;
 pub(crate) use unproven::{Guarded, Proof, UnprovenLimit};

@@ -11,11 +11,13 @@
 //! order.
 
 use std::collections::BTreeMap;
+use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::task::{Context, Poll};
 
 use futures_util::future::BoxFuture;
-use futures_util::stream::{BoxStream, StreamExt, poll_fn};
+use futures_util::stream::{BoxStream, Stream, StreamExt, poll_fn};
 use parking_lot::Mutex;
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
@@ -145,10 +147,12 @@ async fn read(mut answers: Messages<StreamedResponse>, pending: PendingResponses
     pending.lock().take();
 }
 
-impl Answers {
-    /// The next part; `None` if the connection ended before the last one.
-    pub(crate) async fn next(&mut self) -> Option<StreamedResponse> {
-        self.parts.recv().await
+/// It ends early if the connection ends before the last part.
+impl Stream for Answers {
+    type Item = StreamedResponse;
+
+    fn poll_next(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<StreamedResponse>> {
+        self.parts.poll_recv(context)
     }
 }
 

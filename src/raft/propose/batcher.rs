@@ -13,14 +13,16 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
+use tokio::time::Instant;
 
 use super::disks::{DiskSpace, Disks};
 use super::queue::{Phase, Queue, QueuedTransaction};
 use super::rounds::Waiting;
 use super::script_thread::ScriptThread;
+use crate::boxed::boxed;
 use crate::commands::{self, Census, Turns};
 use crate::model::limits::MAX_ROUND_BYTES;
-use crate::model::{Command, Fence, Principal, Query, Transaction};
+use crate::model::{Command, Fence, Level, Principal, Query, Transaction};
 use crate::raft::apply::{LruSample, MemoryLimit};
 use crate::raft::proposal::{
     Budget, Caller, Evaluated, InFlight, ReplySender, Ticket, Wakeup, WriteOptions, wait_or_withdraw,
@@ -114,16 +116,18 @@ impl Batcher {
         stages: Option<Box<Stages>>,
     ) -> Result<Evaluated, WriteError> {
         let bytes = batch.size();
-        if bytes > MAX_ROUND_BYTES {
-            return Err(WriteError::TooLarge);
-        }
+        let deadline = if bytes > MAX_ROUND_BYTES {
+            boxed(self.admit_long(bytes, options)).await?
+        } else {
+            options.deadline
+        };
         self.disks.wait_for_room(options).await?;
         let budget = self.budget.admit(bytes, options).await?;
         let ((sender, receiver), is_claimed) = (oneshot::channel(), Arc::<AtomicBool>::default());
         let waiting = Waiting {
             batch,
             tag: options.tag,
-            deadline: options.deadline,
+            deadline,
             is_claimed: Arc::clone(&is_claimed),
             sender,
             budget,
@@ -142,6 +146,18 @@ impl Batcher {
             self.wakeup.arrived(may_go).await;
         }
         wait_or_withdraw(receiver, options, || !is_claimed.swap(true, Ordering::AcqRel)).await
+    }
+
+    /// Returns the deadline of a batch that exceeds an entry. Its staging delays all other writes, so it gets only half of its
+    /// time: a write that waits behind it keeps the other half.
+    async fn admit_long(&self, bytes: usize, options: &WriteOptions<'_>) -> Result<Instant, WriteError> {
+        if bytes > Level::LATEST.max_batch_bytes() {
+            return Err(WriteError::TooLarge);
+        }
+        // The round decides whether the memory suffices.
+        self.memory.wait_for_spare(bytes, MemoryLimit::least_spare_bytes).await;
+        let now = Instant::now();
+        Ok(now + options.deadline.saturating_duration_since(now) / 2)
     }
 
     /// Queues a transaction and waits for its reply until the deadline.

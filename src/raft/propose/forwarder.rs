@@ -10,6 +10,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU16, AtomicU64, Ordering};
 
+use futures_util::StreamExt;
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tokio::sync::{Notify, oneshot};
@@ -267,6 +268,12 @@ async fn send<W: Forwardable>(handle: PeerHandle, mut parcel: Vec<QueuedForward<
     }
 }
 
+/// The time until a deadline, without the reserve for the answer.
+pub(super) fn time_for_leader(deadline: Instant, now: Instant) -> Duration {
+    let left = deadline.saturating_duration_since(now);
+    left - (left / 8).min(MAX_ANSWER_RESERVE)
+}
+
 /// A waiting caller, its share of the budget, and its trace span.
 type Caller<R> = (oneshot::Sender<Result<R, WriteError>>, budget::BudgetShare, Option<Span>);
 
@@ -277,8 +284,7 @@ fn message<W: Forwardable>(parcel: Vec<QueuedForward<W>>, level: Level) -> (Forw
     let (mut traces, mut callers) = (vec![], vec![]);
     for (n, waiting) in parcel.into_iter().enumerate() {
         all.push(waiting.work);
-        let left = waiting.deadline.saturating_duration_since(now);
-        left_ms.push((left - (left / 8).min(MAX_ANSWER_RESERVE)).as_millis() as u64);
+        left_ms.push(time_for_leader(waiting.deadline, now).as_millis() as u64);
         if let Some(span) = &waiting.span {
             traces.push(TransactionTrace { transaction: n as u32, context: span.context().to_bytes() });
         }

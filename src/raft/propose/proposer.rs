@@ -192,6 +192,7 @@ impl Proposer<'_> {
             free_bytes: memory.free_bytes().saturating_sub(added_bytes),
             ceiling: memory.effective_limits(),
             spare_bytes: memory.spare_bytes().saturating_sub(added_bytes),
+            peer_spare_bytes: memory.peer_spare_bytes(),
             number: last_round.map_or_else(|| self.replica.read().registry().rounds, |last| last + 1),
             in_flight,
         }

@@ -49,8 +49,9 @@ const ROUND_WORK_BYTES: u64 = 16 << 20;
 /// Longer replies to a batch are not written to the log. They are lost if the leader's response is.
 const MAX_LOGGED_REPLY_BYTES: usize = 4 << 20;
 
-/// Quick commands with more words than this may still delay other tasks.
+/// Quick commands with more words than this may still delay other tasks. Each [`WORD_BYTES`] of a request count as one.
 const LONG_ROUND_WORDS: usize = 8_192;
+const WORD_BYTES: usize = 2 << 10;
 
 /// A batch that waits for a round.
 pub(super) struct Waiting {
@@ -78,6 +79,8 @@ pub(super) struct Plan {
     pub(super) ceiling: Option<Ceiling>,
     /// The memory that the view may take.
     pub(super) spare_bytes: u64,
+    /// The memory that each other voter can spare for the mutations.
+    pub(super) peer_spare_bytes: u64,
     /// The entries that it overlaps.
     pub(super) in_flight: Vec<Unapplied>,
     /// The number of rounds that apply before it.
@@ -130,8 +133,8 @@ pub(super) async fn run(plan: Plan, waiting: &mut VecDeque<Waiting>, scripts: &S
     let jobs: Vec<_> = waiting.iter().map(Waiting::job).collect();
     let config = scripts.config.lock().with_millis(plan.replica.readings.parameter(Parameter::ScriptMillis));
     if !jobs.iter().any(|job| job.batch.has_script()) {
-        let is_short =
-            jobs.iter().map(|job| job.batch.requests.spans.len()).sum::<usize>() <= LONG_ROUND_WORDS;
+        let words = |job: &Job| job.batch.requests.spans.len() + job.batch.requests.bytes.len() / WORD_BYTES;
+        let is_short = jobs.iter().map(words).sum::<usize>() <= LONG_ROUND_WORDS;
         let calls = if is_short { look_up(&jobs) } else { run_long(|| look_up(&jobs)) };
         let is_quick = is_short && calls.iter().flatten().flatten().all(Call::is_quick);
         let work = || plan.evaluate((&jobs, &calls), (config, &Watchdog::default()), &AtomicUsize::new(0));
@@ -263,6 +266,7 @@ impl Plan {
     /// Sets the limits of a new view. Returns its base, which counts unless it overlaps.
     fn prepare<'a>(&self, view: &mut View<'a>, store: &Store, forecaster: Forecaster<'a>) -> Base {
         view.spare_bytes = self.spare_bytes;
+        view.peer_spare_bytes = self.peer_spare_bytes;
         if let Some(ceiling) = self.ceiling {
             view.lower_limit(store.settings().max_bytes, ceiling);
         }

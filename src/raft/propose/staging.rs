@@ -25,7 +25,7 @@ use crate::wal::Urgency;
 const STAGED_ELEMENTS: usize = 1 << 15;
 
 /// Parts that may be proposed and not applied.
-const PARTS_IN_FLIGHT: usize = 4;
+const PARTS_IN_FLIGHT: usize = 8;
 
 /// The time that the commit, or the error, has to reach the client.
 const REPLY_TIME: Duration = Duration::from_millis(100);
@@ -47,6 +47,7 @@ pub(super) async fn stage(
     term: u64,
     (raft, disks, replica): (&Raft, &DiskSpace, &Replica),
 ) -> Result<(), WriteError> {
+    let _expectation = replica.staging.expect_entry(entry.clone());
     let mut in_flight = VecDeque::new();
     for part in codec::encode_parts(entry) {
         if in_flight.len() == PARTS_IN_FLIGHT {

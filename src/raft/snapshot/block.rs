@@ -3,10 +3,10 @@
 //! ```text
 //! byte  size
 //!    0     1  kind: 1 walked records, 2 displaced records, 3 the end, 4 accounts, 5 parts of collections,
-//!             6 a change of the registry
+//!             6 a change of the registry, 7 the state as a shard, 8 a piece
 //!    1     1  codec: 0 raw, 1 LZ4 block
-//!    2     2  zero
-//!    4     4  number of records; 0 in the end
+//!    2     2  1 if pieces continue the content, else 0
+//!    4     4  number of records; 0 in the end; in a piece, the bytes of this and all further pieces
 //!    8     4  length of the content before compression
 //!   12     4  length of the stored bytes
 //!   16     4  CRC-32C of the stored bytes
@@ -19,12 +19,15 @@
 //!
 //! The content is at most [`BLOCK_BYTES`] long. A single larger record has a block of its own. A block is
 //! compressed only if that saves a sixteenth, because raw blocks load faster. The end is never compressed.
+//!
+//! From feature level 8 on, a record may be too long for any block. Its block then has the first [`BLOCK_BYTES`], and
+//! the pieces directly after it have the rest.
 
 use lz4_flex::block::{compress_into, decompress_into, get_maximum_output_size};
 
 use super::wire::{Cursor, MAX_VARINT_BYTES};
 use crate::model::codec::decode_shard_state;
-use crate::model::limits::MAX_ROUND_BYTES;
+use crate::model::limits::{MAX_ROUND_BYTES, MAX_STAGED_BYTES};
 use crate::model::{RegistryChange, ShardState};
 
 /// Most content of a block with more than one record. 64 KiB are compressed and written within a fraction of
@@ -33,7 +36,7 @@ pub(super) const BLOCK_BYTES: usize = 64 << 10;
 
 /// Most content of any block: the largest key with the largest value or element that a log entry can hold, and the six
 /// numbers of their record.
-const MAX_CONTENT_BYTES: usize = MAX_ROUND_BYTES + 6 * MAX_VARINT_BYTES;
+pub(super) const MAX_CONTENT_BYTES: usize = MAX_ROUND_BYTES + 6 * MAX_VARINT_BYTES;
 
 /// Length of the head of a block.
 pub(super) const HEAD_BYTES: usize = 24;
@@ -59,6 +62,8 @@ pub(super) enum Kind {
     Registry,
     /// The state as a shard, as `model::codec` encodes it. It stands before all records.
     Shard,
+    /// More content of the block before it. Only the reader and the writer see this kind.
+    Piece,
 }
 
 impl Kind {
@@ -71,6 +76,7 @@ impl Kind {
             Kind::Parts => 5,
             Kind::Registry => 6,
             Kind::Shard => 7,
+            Kind::Piece => 8,
         }
     }
 
@@ -83,6 +89,7 @@ impl Kind {
             Kind::Parts,
             Kind::Registry,
             Kind::Shard,
+            Kind::Piece,
         ];
         all.into_iter().find(|kind| kind.code() == code)
     }
@@ -103,13 +110,26 @@ fn seed(header: u32, offset: u64) -> u32 {
     crc32c::crc32c_append(header, &offset.to_le_bytes())
 }
 
+/// The fields of a head that describe the content.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Label {
+    pub(super) kind: Kind,
+    /// Number of records. For a piece, the bytes from its start to the end of the last piece.
+    pub(super) records: u32,
+    /// Whether pieces follow. A piece itself never has this mark.
+    pub(super) is_continued: bool,
+}
+
+impl Label {
+    pub(super) fn new(kind: Kind, records: u32) -> Label {
+        Label { kind, records, is_continued: false }
+    }
+}
+
 /// The verified head of a block.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Head {
-    /// The kind of content.
-    pub(super) kind: Kind,
-    /// Number of records.
-    pub(super) records: u32,
+    pub(super) label: Label,
     /// Length of the stored bytes.
     pub(super) stored: usize,
     content: usize,
@@ -132,7 +152,7 @@ impl Head {
 
     fn fields(bytes: &[u8], seed: u32) -> Option<Head> {
         let mut cursor = Cursor::new(bytes);
-        let (kind, codec, zero) = (Kind::of(cursor.u8()?)?, cursor.u8()?, cursor.u16()?);
+        let (kind, codec, mark) = (Kind::of(cursor.u8()?)?, cursor.u8()?, cursor.u16()?);
         let (records, content, stored) = (cursor.u32()?, cursor.u32()? as usize, cursor.u32()? as usize);
         let checksum = cursor.u32()?;
         let sized = match codec {
@@ -140,16 +160,19 @@ impl Head {
             LZ4 => stored < content && kind != Kind::End,
             _ => false,
         };
-        let bounded = content <= MAX_CONTENT_BYTES && (content <= BLOCK_BYTES || records == 1);
-        (zero == 0 && sized && bounded).then_some(Head {
-            kind,
-            records,
-            stored,
-            content,
-            codec,
-            checksum,
-            seed,
-        })
+        let bounded = match (kind, mark) {
+            (Kind::Piece, 0) => {
+                (1..=BLOCK_BYTES).contains(&content)
+                    && (content..=MAX_STAGED_BYTES).contains(&(records as usize))
+            }
+            (_, 0) => content <= MAX_CONTENT_BYTES && (content <= BLOCK_BYTES || records == 1),
+            (Kind::Walked | Kind::Displaced | Kind::Parts | Kind::Registry, 1) => {
+                content == BLOCK_BYTES && records == 1
+            }
+            _ => false,
+        };
+        let label = Label { kind, records, is_continued: mark == 1 };
+        (sized && bounded).then_some(Head { label, stored, content, codec, checksum, seed })
     }
 
     /// Verifies the `stored` bytes, and writes the content into `content`, whose old bytes do not matter. May
@@ -178,21 +201,15 @@ pub(super) struct Framer {
 
 impl Framer {
     /// Encodes the block at `offset`.
-    pub(super) fn frame(
-        &mut self,
-        header: u32,
-        offset: u64,
-        kind: Kind,
-        records: u32,
-        content: &[u8],
-    ) -> &[u8] {
+    pub(super) fn frame(&mut self, header: u32, offset: u64, label: Label, content: &[u8]) -> &[u8] {
+        let Label { kind, records, is_continued } = label;
         assert!(content.len() <= MAX_CONTENT_BYTES, "a block is bounded, or no reader would take it");
         let codec = if kind == Kind::End { self.copy(content) } else { self.pack(content) };
         let stored = self.block.len() - HEAD_BYTES;
         let seed = seed(header, offset);
         let checksum = crc32c::crc32c_append(seed, self.block.get(HEAD_BYTES..).unwrap_or_default());
         let mut head = Vec::with_capacity(HEAD_BYTES);
-        head.extend([kind.code(), codec, 0, 0]);
+        head.extend([kind.code(), codec, is_continued.into(), 0]);
         for number in [records, content.len() as u32, stored as u32, checksum] {
             head.extend(number.to_le_bytes());
         }
@@ -239,10 +256,10 @@ mod tests {
             (0..5000u32).flat_map(|n| crc32c::crc32c(&n.to_le_bytes()).to_le_bytes()).collect();
         for content in [vec![], vec![7; 9000], noise] {
             let mut framer = Framer::default();
-            let block = framer.frame(1, 4096, Kind::Walked, 3, &content).to_vec();
+            let block = framer.frame(1, 4096, Label::new(Kind::Walked, 3), &content).to_vec();
             let (head, stored) = split(&block);
             let read = Head::decode(head, 1, 4096).unwrap();
-            assert_eq!((read.kind, read.records, read.stored), (Kind::Walked, 3, stored.len()));
+            assert_eq!((read.label.kind, read.label.records, read.stored), (Kind::Walked, 3, stored.len()));
             let mut unpacked = vec![1; 17];
             read.unpack(&mut stored.to_vec(), &mut unpacked).unwrap();
             assert_eq!(unpacked, content);

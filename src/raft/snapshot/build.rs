@@ -23,23 +23,26 @@ use std::time::Duration;
 use parking_lot::RwLock;
 
 use super::account;
-use super::block::{HEAD_BYTES, Kind};
+use super::block::{BLOCK_BYTES, HEAD_BYTES, Kind};
 use super::cut::Cut;
 use super::error::Error;
 use super::folder::Folder;
 use super::header::{Header, Meta};
 use super::pace::Pace;
-use super::record::Packer;
+use super::record::{Packer, first_head};
 use super::writer::Writer;
 use crate::clock::Stopwatch;
 use crate::model::codec::encode_shard_state;
-use crate::store::{Collection, Globals, RecordRef, Side, Store, Walk, parts};
+use crate::store::{Collection, Globals, Held, Part, RecordRef, Side, Store, Walk, lent_parts};
 
 /// Upper bound for the size of header and end, without the membership.
 const FRAME_OVERHEAD_BYTES: u64 = 512;
 
 /// Upper bound for the size of most users, sessions and tokens.
 const ACCOUNT_BYTES: u64 = 400;
+
+/// The bytes of a long value that are written between two rests.
+const WINDOW_BYTES: usize = 256 << 10;
 
 /// The progress of a snapshot, and a way to cancel it. The builder and the watchers share it.
 #[derive(Debug, Default)]
@@ -108,6 +111,8 @@ pub fn build(
     folder.reserve(
         FRAME_OVERHEAD_BYTES
             + globals.bytes
+            // The heads of the pieces of long values.
+            + globals.bytes / (BLOCK_BYTES / HEAD_BYTES) as u64
             + accounts * ACCOUNT_BYTES
             + scripts
             + registry.libraries().bytes() as u64
@@ -141,19 +146,19 @@ struct Copy<'a> {
     pace: Pace,
 }
 
-/// A collection that was taken under the lock, and its record.
+/// A value that was taken under the lock, and its record.
 struct Taken {
     record: RecordRef<'static>,
     key: Box<[u8]>,
-    collection: Collection,
+    held: Held,
 }
 
-/// Packs a string, or keeps a collection for later.
-fn take(record: RecordRef<'_>, collection: Option<Collection>, packer: &mut Packer, taken: &mut Vec<Taken>) {
-    let Some(collection) = collection else { return packer.push(&record) };
+/// Packs a short string, or keeps any other value for later.
+fn take(record: RecordRef<'_>, held: Option<Held>, packer: &mut Packer, taken: &mut Vec<Taken>) {
+    let Some(held) = held else { return packer.push(&record) };
     let RecordRef { slot, key, version, deadline, recency, .. } = record;
     let record = RecordRef { slot, key: &[], value: &[], version, deadline, recency };
-    taken.push(Taken { record, key: key.into(), collection });
+    taken.push(Taken { record, key: key.into(), held });
 }
 
 impl Copy<'_> {
@@ -172,11 +177,10 @@ impl Copy<'_> {
     fn walk(&mut self, cut: &mut Cut<'_>) -> Result<(), Error> {
         loop {
             let mut taken = Vec::new();
-            let mut visit =
-                |record: RecordRef<'_>, collection| take(record, collection, &mut self.walked, &mut taken);
+            let mut visit = |record: RecordRef<'_>, held| take(record, held, &mut self.walked, &mut taken);
             let walk = cut.walk(&mut self.pace, &mut visit)?;
             self.check_cancelled()?;
-            self.collections(taken)?;
+            self.values(Kind::Walked, taken)?;
             if cut.is_side_due() {
                 self.side(&cut.side()?)?;
             }
@@ -196,29 +200,78 @@ impl Copy<'_> {
     /// Writes displaced records one by one, because a long string is rebuilt only for its visit.
     fn side(&mut self, side: &Side) -> Result<(), Error> {
         let mut result = Ok(());
-        side.visit_all(&mut |record, collection| {
+        side.visit_all(&mut |record, held| {
             if result.is_ok() {
                 let mut taken = Vec::new();
-                take(record, collection, &mut self.displaced, &mut taken);
-                result = self.collections(taken).and_then(|()| self.write());
+                take(record, held, &mut self.displaced, &mut taken);
+                result = self.values(Kind::Displaced, taken).and_then(|()| self.write());
             }
         });
         result
     }
 
-    /// Writes collections part by part, so that one of any size needs little memory.
-    fn collections(&mut self, taken: Vec<Taken>) -> Result<(), Error> {
-        for Taken { record, key, collection } in taken {
-            let mut parts = parts(&collection).enumerate();
-            while let Some((number, part)) = self.pace.work(|| parts.next()) {
-                self.parts.push(&RecordRef { key: &key, value: &part, ..record });
-                if number > 0 {
-                    self.check_cancelled()?;
-                    self.write()?;
-                    self.pace.rest();
+    /// Writes values bit by bit, so that one of any size needs little memory. `kind` is that of a string.
+    fn values(&mut self, kind: Kind, taken: Vec<Taken>) -> Result<(), Error> {
+        for Taken { record, key, held } in taken {
+            let record = RecordRef { key: &key, ..record };
+            match held {
+                Held::Collection(collection) => self.collection(&record, &collection)?,
+                Held::String { revision, length } => {
+                    let windows = (0..length)
+                        .step_by(WINDOW_BYTES)
+                        .map(|start| revision.read(start..length.min(start + WINDOW_BYTES)));
+                    self.long_record(kind, &record, length, windows)?;
                 }
             }
             self.progress.keys.fetch_add(1, Ordering::Relaxed);
+        }
+        Ok(())
+    }
+
+    fn collection(&mut self, record: &RecordRef<'_>, collection: &Collection) -> Result<(), Error> {
+        let mut parts = lent_parts(collection).enumerate();
+        while let Some((number, part)) = self.pace.work(|| parts.next()) {
+            match part {
+                Part::Short(part) => self.parts.push(&RecordRef { value: &part, ..*record }),
+                Part::Long(slices) => {
+                    // The earlier parts come first.
+                    self.parts.close();
+                    self.write()?;
+                    let windows = slices.iter().flat_map(|slice| slice.chunks(WINDOW_BYTES));
+                    self.long_record(
+                        Kind::Parts,
+                        record,
+                        slices.iter().map(|slice| slice.len()).sum(),
+                        windows,
+                    )?;
+                }
+            }
+            if number > 0 {
+                self.check_cancelled()?;
+                self.write()?;
+                self.pace.rest();
+            }
+        }
+        Ok(())
+    }
+
+    /// Writes a record whose value has `length` bytes, which `windows` yield.
+    fn long_record(
+        &mut self,
+        kind: Kind,
+        record: &RecordRef<'_>,
+        length: usize,
+        windows: impl Iterator<Item = impl AsRef<[u8]>>,
+    ) -> Result<(), Error> {
+        let head = first_head(record, length);
+        self.writer.sync_rarely();
+        self.writer.begin_long(kind, head.len() + length);
+        self.writer.continue_long(&head)?;
+        for window in windows {
+            self.check_cancelled()?;
+            self.pace.work(|| self.writer.continue_long(window.as_ref()))?;
+            self.progress.bytes.store(self.writer.written(), Ordering::Relaxed);
+            self.pace.rest();
         }
         Ok(())
     }

@@ -4,7 +4,7 @@ use parking_lot::{RwLock, RwLockReadGuard};
 
 use super::error::Error;
 use super::pace::Pace;
-use crate::store::{Collection, Effects, RecordRef, Side, Store, Walk};
+use crate::store::{Effects, Held, RecordRef, Side, Store, Walk};
 
 /// Most slots and bytes of keys and values copied under one hold of the lock.
 const CHUNK_SLOTS: usize = 256;
@@ -32,7 +32,7 @@ impl<'a> Cut<'a> {
     pub(super) fn walk(
         &mut self,
         pace: &mut Pace,
-        visit: &mut dyn FnMut(RecordRef<'_>, Option<Collection>),
+        visit: &mut dyn FnMut(RecordRef<'_>, Option<Held>),
     ) -> Result<Walk, Error> {
         let store = self.store.read();
         let walk = pace.work(|| store.walk_all(CHUNK_SLOTS, CHUNK_BYTES, visit));

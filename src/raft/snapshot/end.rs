@@ -41,7 +41,7 @@ impl Totals {
             Kind::Walked => self.walked += u64::from(records),
             Kind::Displaced => self.displaced += u64::from(records),
             // The header has the number of accounts, and of all keys.
-            Kind::Accounts | Kind::Parts | Kind::Registry | Kind::Shard => {}
+            Kind::Accounts | Kind::Parts | Kind::Registry | Kind::Shard | Kind::Piece => {}
             Kind::End => unreachable!("the end is not among the blocks that it counts"),
         }
     }

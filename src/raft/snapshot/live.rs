@@ -11,7 +11,7 @@ use super::contents::Content;
 use super::cut::Cut;
 use super::pace::Pace;
 use crate::model::{Database, Parameter};
-use crate::store::{Collection, CutActive, Entry, RecordRef, Registry, Side, Store, Value, Walk};
+use crate::store::{CutActive, Entry, Held, RecordRef, Registry, Side, Store, Value, Walk};
 
 /// The size of the buffer that the copies of keys and strings share.
 const BUFFER_BYTES: usize = 128 << 10;
@@ -85,8 +85,7 @@ impl<'a> LiveContents<'a> {
             entries: Vec::new(),
         };
         loop {
-            let walk =
-                self.cut.walk(&mut Pace::full(), &mut |record, collection| chunk.push(record, collection));
+            let walk = self.cut.walk(&mut Pace::full(), &mut |record, held| chunk.push(record, held));
             let is_done = walk.map_err(io::Error::other)? == Walk::Done;
             chunk.drain(visit)?;
             if is_done || self.cut.is_side_due() {
@@ -108,11 +107,11 @@ struct Chunk {
 }
 
 impl Chunk {
-    fn push(&mut self, record: RecordRef<'_>, collection: Option<Collection>) {
+    fn push(&mut self, record: RecordRef<'_>, held: Option<Held>) {
         let (database, _) = Database::locate(record.slot).expect("the store has valid slots");
         if self.registry.shard().is_none_or(|shard| shard.owns(database, record.key)) {
             let key = self.copy(record.key);
-            let value = collection.map_or_else(|| Value::String(self.copy(record.value)), Value::Collection);
+            let value = held.map_or_else(|| Value::String(self.copy(record.value)), Held::into_value);
             self.entries.push((database, key, Entry { value, deadline: record.deadline }));
         }
     }
@@ -131,9 +130,9 @@ impl Chunk {
     /// Visits the entries that writes have displaced.
     fn pass(&mut self, side: &Side, visit: Visit<'_>) -> io::Result<()> {
         let mut result = Ok(());
-        side.visit_all(&mut |record, collection| {
+        side.visit_all(&mut |record, held| {
             if result.is_ok() {
-                self.push(record, collection);
+                self.push(record, held);
                 result = self.drain(visit);
             }
         });

@@ -9,7 +9,7 @@ use std::sync::mpsc::{Receiver, Sender, SyncSender, channel, sync_channel};
 use std::{fmt, thread};
 
 use super::account;
-use super::block::{Kind, registry_change, shard_state};
+use super::block::{Kind, MAX_CONTENT_BYTES, registry_change, shard_state};
 use super::error::Error;
 use super::header::{Header, Meta};
 use super::reader::{Block, Reader};
@@ -58,7 +58,7 @@ pub(super) fn load(disk: &dyn Disk, path: &Path, cluster: u128) -> Result<Loaded
             .spawn_scoped(scope, move || read(&mut reader, &full, &buffers))
             .map_err(Error::io("starting a thread to read", path))?;
         let loader = push(loader, &blocks, &empty, path);
-        drop(blocks);
+        drop((blocks, empty));
         let read = reading.join().expect("the reading thread does not panic");
         // The reading thread is ahead. So an error of a record comes earlier in the file than an error of the
         // reader.
@@ -76,9 +76,12 @@ fn read(
 ) -> Result<(), Error> {
     loop {
         let mut content = buffers.try_recv().unwrap_or_default();
-        match reader.next(&mut content)? {
-            Some(block) if full.send((block, content)).is_ok() => {}
-            _ => return Ok(()),
+        let Some(block) = reader.next(&mut content)? else { return Ok(()) };
+        let is_long = |content: &Vec<u8>| content.len() > MAX_CONTENT_BYTES;
+        let must_wait = is_long(&content);
+        // Only one long record is in memory at a time, and its buffer is not kept.
+        if full.send((block, content)).is_err() || must_wait && !buffers.iter().any(|used| is_long(&used)) {
+            return Ok(());
         }
     }
 }
@@ -105,6 +108,7 @@ fn push(
         }
         if block.kind == Kind::Registry {
             loader.push_registry(&registry_change(&content).map_err(|what| corrupt(what.into()))?);
+            _ = empty.send(content);
             continue;
         }
         let records = Records::new(block.kind, block.records, &content);

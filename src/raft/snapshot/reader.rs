@@ -1,6 +1,6 @@
 //! Reads a snapshot block by block, and verifies every byte.
 //!
-//! Memory is bounded by the largest block, whatever the file claims. The header has two CRCs and each block
+//! Memory is bounded by the longest record, whatever the file claims. The header has two CRCs and each block
 //! has its own. A checksum in the end covers everything before it, and no byte may follow the end. So a
 //! flipped bit or a truncation is always found, at the latest when [`Reader::next`] reaches the end.
 
@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use xxhash_rust::xxh3::Xxh3;
 
-use super::block::{HEAD_BYTES, Head, Kind, shard_state};
+use super::block::{HEAD_BYTES, Head, Kind, Label, shard_state};
 use super::end::{MARK, Totals};
 use super::error::Error;
 use super::header::{Header, PREFIX_BYTES, Prefix};
@@ -99,6 +99,56 @@ impl Reader {
     /// Reads the next block of records into `content`. `None` at the end of the file, once everything in it
     /// was found valid.
     pub(super) fn next(&mut self, content: &mut Vec<u8>) -> Result<Option<Block>, Error> {
+        Ok(self.read_block(content, |_| true)?.map(|(block, _)| block))
+    }
+
+    /// As [`Reader::next`], but drops the pieces of a long key after it has verified them. Also returns their length.
+    pub(super) fn skim(&mut self, content: &mut Vec<u8>) -> Result<Option<(Block, usize)>, Error> {
+        self.read_block(content, |kind| kind == Kind::Registry)
+    }
+
+    fn read_block(
+        &mut self,
+        content: &mut Vec<u8>,
+        keeps_pieces: fn(Kind) -> bool,
+    ) -> Result<Option<(Block, usize)>, Error> {
+        let offset = self.source.at;
+        let Label { kind, records, is_continued } = self.read_frame(content)?;
+        match kind {
+            Kind::End => return self.end(content, offset).map(|()| None),
+            Kind::Piece => return Err(self.corrupt(offset, "a piece continues no block")),
+            _ => {}
+        }
+        let kept = keeps_pieces(kind).then_some(content);
+        let omitted = if is_continued { self.read_pieces(kept)? } else { 0 };
+        Ok(Some((Block { kind, records, offset }, omitted)))
+    }
+
+    /// Adds the pieces of a record to `content`. Without that, it returns their length.
+    fn read_pieces(&mut self, mut content: Option<&mut Vec<u8>>) -> Result<usize, Error> {
+        let mut piece = Vec::new();
+        let (mut left, mut omitted) = (None, 0);
+        while left != Some(0) {
+            let offset = self.source.at;
+            let Label { kind, records, .. } = self.read_frame(&mut piece)?;
+            let bytes = records as usize;
+            if kind != Kind::Piece || left.is_some_and(|left| left != bytes) {
+                return Err(self.corrupt(offset, "a piece of a long record is missing"));
+            }
+            match &mut content {
+                Some(content) => {
+                    content.reserve_exact(bytes);
+                    content.extend_from_slice(&piece);
+                }
+                None => omitted += piece.len(),
+            }
+            left = Some(bytes - piece.len());
+        }
+        Ok(omitted)
+    }
+
+    /// Reads one block of any kind.
+    fn read_frame(&mut self, content: &mut Vec<u8>) -> Result<Label, Error> {
         let offset = self.source.at;
         let mut bytes = [0; HEAD_BYTES];
         self.source.read(&mut bytes, offset)?;
@@ -107,16 +157,16 @@ impl Reader {
         self.source.holds(head.stored, offset)?;
         self.stored.resize(head.stored, 0);
         self.source.read(&mut self.stored, offset)?;
-        if head.kind != Kind::End {
+        let Label { kind, records, .. } = head.label;
+        if kind != Kind::End {
             self.hash.update(&bytes);
             self.hash.update(&self.stored);
         }
         head.unpack(&mut self.stored, content).map_err(|what| self.source.corrupt(offset, what))?;
-        if head.kind == Kind::End {
-            return self.end(content, offset).map(|()| None);
+        if kind != Kind::End {
+            self.totals.count(kind, records, content.len());
         }
-        self.totals.count(head.kind, head.records, content.len());
-        Ok(Some(Block { kind: head.kind, records: head.records, offset }))
+        Ok(head.label)
     }
 
     /// Reads up to the state as a shard, if the snapshot has one. Only accounts come before it.

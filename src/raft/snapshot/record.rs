@@ -63,15 +63,7 @@ impl Packer {
         let before = self.bytes.len();
         let slot = u64::from(record.slot.0);
         let counted = slot.checked_sub(self.next_slot).expect("the walk goes from slot to slot upwards");
-        put_varint(&mut self.bytes, counted << 1 | u64::from(record.deadline.is_some()));
-        put_varint(&mut self.bytes, record.version.0);
-        put_varint(&mut self.bytes, record.recency.0);
-        if let Some(deadline) = record.deadline {
-            put_varint(&mut self.bytes, deadline.0);
-        }
-        put_varint(&mut self.bytes, record.key.len() as u64);
-        put_varint(&mut self.bytes, record.value.len() as u64);
-        self.bytes.extend_from_slice(record.key);
+        put_head(&mut self.bytes, counted, record, record.value.len());
         self.bytes.extend_from_slice(record.value);
         self.open.records += 1;
         self.open.length += self.bytes.len() - before;
@@ -108,6 +100,26 @@ impl Packer {
     }
 }
 
+/// The start of the first record of a block, up to its value of `value_bytes`.
+pub(super) fn first_head(record: &RecordRef<'_>, value_bytes: usize) -> Vec<u8> {
+    let mut head = Vec::new();
+    put_head(&mut head, record.slot.0.into(), record, value_bytes);
+    head
+}
+
+#[inline]
+fn put_head(out: &mut Vec<u8>, slot: u64, record: &RecordRef<'_>, value_bytes: usize) {
+    put_varint(out, slot << 1 | u64::from(record.deadline.is_some()));
+    put_varint(out, record.version.0);
+    put_varint(out, record.recency.0);
+    if let Some(deadline) = record.deadline {
+        put_varint(out, deadline.0);
+    }
+    put_varint(out, record.key.len() as u64);
+    put_varint(out, value_bytes as u64);
+    out.extend_from_slice(record.key);
+}
+
 /// Decodes the records of a block.
 #[derive(Debug)]
 pub(super) struct Records<'a> {
@@ -115,6 +127,8 @@ pub(super) struct Records<'a> {
     kind: Kind,
     left: u32,
     next_slot: u64,
+    /// The bytes that the content lacks at its end.
+    omitted: usize,
 }
 
 impl<'a> Records<'a> {
@@ -124,7 +138,12 @@ impl<'a> Records<'a> {
         if !is_of_keys || count == 0 || count as usize > content.len() / MIN_RECORD_BYTES {
             return Err("the block cannot hold its number of records");
         }
-        Ok(Records { cursor: Cursor::new(content), kind, left: count, next_slot: 0 })
+        Ok(Records { cursor: Cursor::new(content), kind, left: count, next_slot: 0, omitted: 0 })
+    }
+
+    /// For a skimmed block: the value of its only record lacks this many bytes.
+    pub(super) fn without_last(self, omitted: usize) -> Records<'a> {
+        Records { omitted, ..self }
     }
 
     #[inline]
@@ -136,7 +155,7 @@ impl<'a> Records<'a> {
         let recency = Recency(cursor.varint()?);
         let deadline = if head & 1 == 1 { Some(Timestamp(cursor.varint()?)) } else { None };
         let (key, value) = (usize::try_from(cursor.varint()?).ok()?, usize::try_from(cursor.varint()?).ok()?);
-        let (key, value) = (cursor.take(key)?, cursor.take(value)?);
+        let (key, value) = (cursor.take(key)?, cursor.take(value.checked_sub(self.omitted)?)?);
         if self.kind == Kind::Walked {
             self.next_slot = slot + 1;
         }

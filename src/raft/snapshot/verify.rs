@@ -169,7 +169,7 @@ fn verify_reader(mut reader: Reader, pace: &mut Pace) -> Result<(Summary, Option
 
 /// Checks the next block, and counts its accounts and the keys that end in it. Returns `false` at the end.
 fn next(reader: &mut Reader, content: &mut Vec<u8>, counts: &mut Counts) -> Result<bool, Error> {
-    let Some(block) = reader.next(content)? else { return Ok(false) };
+    let Some((block, omitted)) = reader.skim(content)? else { return Ok(false) };
     let corrupt = |what| reader.corrupt(block.offset, what);
     if block.kind == Kind::Accounts {
         counts.accounts += account::unpack(block.records, content).map_err(corrupt)?.len() as u64;
@@ -182,13 +182,12 @@ fn next(reader: &mut Reader, content: &mut Vec<u8>, counts: &mut Counts) -> Resu
     if block.kind == Kind::Registry {
         return registry_change(content).map(|_| true).map_err(corrupt);
     }
-    for record in Records::new(block.kind, block.records, content).map_err(corrupt)? {
+    for record in Records::new(block.kind, block.records, content).map_err(corrupt)?.without_last(omitted) {
         let record = record.map_err(corrupt)?;
         let mut is_last = true;
         if block.kind == Kind::Parts {
-            let part = Assembler::decode(record.value)
-                .map_err(|_| corrupt("a part of a collection does not decode"));
-            is_last = part?.1;
+            is_last = Assembler::check(record.value, omitted)
+                .map_err(|_| corrupt("a part of a collection does not decode"))?;
             counts.collections += u64::from(is_last);
         }
         let owns = |state: &ShardState| owns_record(state, &record);

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use xxhash_rust::xxh3::Xxh3;
 
-use super::block::{Framer, Kind};
+use super::block::{BLOCK_BYTES, Framer, Kind, Label, MAX_CONTENT_BYTES};
 use super::end::{MARK, Totals};
 use super::error::Error;
 use super::header::Header;
@@ -32,6 +32,17 @@ pub(super) struct Writer {
     hash: Xxh3,
     framer: Framer,
     totals: Totals,
+    long: Option<Long>,
+}
+
+/// A record that is being written in pieces.
+struct Long {
+    /// That of its next block.
+    label: Label,
+    /// The content of that block so far.
+    content: Vec<u8>,
+    /// The bytes from the start of that block to the end of the record.
+    left: usize,
 }
 
 impl Writer {
@@ -48,6 +59,7 @@ impl Writer {
             hash: Xxh3::new(),
             framer: Framer::default(),
             totals: Totals::default(),
+            long: None,
         };
         writer.append(&bytes)?;
         Ok(writer)
@@ -55,8 +67,44 @@ impl Writer {
 
     /// Appends a block of records.
     pub(super) fn block(&mut self, kind: Kind, records: u32, content: &[u8]) -> Result<(), Error> {
-        self.totals.count(kind, records, content.len());
-        self.framed(kind, records, content)?;
+        assert!(self.long.is_none(), "the pieces of a record follow each other");
+        if content.len() <= MAX_CONTENT_BYTES {
+            return self.counted(Label::new(kind, records), content);
+        }
+        assert_eq!(records, 1, "a long record has its blocks to itself");
+        self.begin_long(kind, content.len());
+        self.continue_long(content)
+    }
+
+    /// Begins a record of `length` bytes. Only [`Writer::continue_long`] may follow until it is whole.
+    pub(super) fn begin_long(&mut self, kind: Kind, length: usize) {
+        let label = Label { kind, records: 1, is_continued: length > MAX_CONTENT_BYTES };
+        self.long = Some(Long { label, content: Vec::new(), left: length });
+    }
+
+    /// Appends the next bytes of that record.
+    pub(super) fn continue_long(&mut self, mut bytes: &[u8]) -> Result<(), Error> {
+        while !bytes.is_empty() {
+            let mut long = self.long.take().expect("the record has the length that it began with");
+            let is_whole = long.label.kind != Kind::Piece && !long.label.is_continued;
+            let length = if is_whole { long.left } else { long.left.min(BLOCK_BYTES) };
+            let (now, later) = bytes.split_at(bytes.len().min(length - long.content.len()));
+            long.content.extend_from_slice(now);
+            bytes = later;
+            if long.content.len() == length {
+                self.counted(long.label, &long.content)?;
+                long.content.clear();
+                long.left -= length;
+                long.label = Label::new(Kind::Piece, long.left as u32);
+            }
+            self.long = Some(long).filter(|long| long.left > 0);
+        }
+        Ok(())
+    }
+
+    fn counted(&mut self, label: Label, content: &[u8]) -> Result<(), Error> {
+        self.totals.count(label.kind, label.records, content.len());
+        self.framed(label, content)?;
         if self.at - self.synced >= self.sync_bytes {
             self.sync()?;
         }
@@ -76,7 +124,7 @@ impl Writer {
     /// Appends the end and makes the file durable.
     pub(super) fn finish(mut self) -> Result<(), Error> {
         let end = self.totals.encode(self.hash.digest128());
-        self.framed(Kind::End, 0, &end)?;
+        self.framed(Label::new(Kind::End, 0), &end)?;
         self.append(&MARK)?;
         self.file.sync_all().map_err(Error::io("syncing", &self.path))
     }
@@ -91,9 +139,9 @@ impl Writer {
         Ok(())
     }
 
-    fn framed(&mut self, kind: Kind, records: u32, content: &[u8]) -> Result<(), Error> {
+    fn framed(&mut self, label: Label, content: &[u8]) -> Result<(), Error> {
         let mut framer = std::mem::take(&mut self.framer);
-        let done = self.append(framer.frame(self.header, self.at, kind, records, content));
+        let done = self.append(framer.frame(self.header, self.at, label, content));
         self.framer = framer;
         done
     }

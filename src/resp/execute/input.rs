@@ -19,6 +19,9 @@ const READ_BYTES: usize = 16 << 10;
 /// The same within a long pipeline of writes.
 const WIDE_READ_BYTES: usize = 128 << 10;
 
+/// Other connections run after a read or a write of this size. The budget of a task counts calls, however long they take.
+pub(crate) const YIELD_BYTES: usize = 256 << 10;
+
 /// Size of a chunk of read-ahead.
 const CHUNK_BYTES: usize = 64 << 10;
 

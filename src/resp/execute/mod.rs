@@ -16,7 +16,7 @@ mod subscriptions;
 mod sync;
 mod transaction;
 
-pub(crate) use input::Input;
+pub(crate) use input::{Input, YIELD_BYTES};
 pub(crate) use outlet::Outlet;
-pub(crate) use pipeline::execute;
+pub(crate) use pipeline::{execute, reject};
 pub(crate) use transaction::session_bytes;

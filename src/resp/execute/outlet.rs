@@ -11,7 +11,7 @@ use futures_util::FutureExt;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, ReadBuf};
 use tokio::time::{Instant, timeout};
 
-use super::input::Input;
+use super::input::{Input, YIELD_BYTES};
 use super::retries;
 use crate::boxed::boxed;
 use crate::commands::Output;
@@ -214,6 +214,9 @@ impl Outlet<'_> {
             }
             self.input.share.progress(sent);
             IoSlice::advance_slices(&mut pieces, sent);
+            if sent >= YIELD_BYTES && !pieces.is_empty() {
+                tokio::task::yield_now().await;
+            }
         }
         Ok(())
     }

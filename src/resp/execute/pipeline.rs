@@ -256,12 +256,21 @@ fn refuse(session: &mut Session, request: &Request<'_>, failure: &Failure, outpu
         return;
     }
     let aborted = name.eq_ignore_ascii_case(b"exec").then(|| transaction::abort(session, failure));
+    reject(session, named(name), aborted.as_ref().unwrap_or(failure), output);
+}
+
+/// Replies to a request that does not run. It makes an open transaction fail.
+pub(crate) fn reject(
+    session: &mut Session,
+    spec: Option<&'static Spec>,
+    failure: &Failure,
+    output: &mut Output,
+) {
     match &mut session.queue {
         Some(queue) => queue.is_broken = true,
         None => session.end_caching(),
     }
-    let failure = aborted.as_ref().unwrap_or(failure);
-    session.shared.figures.refused(named(name), failure);
+    session.shared.figures.refused(spec, failure);
     match session.replies {
         Replies::On => output.fail(failure),
         Replies::SkipNext => session.replies = Replies::On,

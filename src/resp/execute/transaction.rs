@@ -11,15 +11,15 @@ use super::precedence::yield_to_waiters;
 use super::queued::Queued;
 use crate::boxed::boxed;
 use crate::commands::{Call, Control, Failure, Output, Request, Spec, Status, Terms};
-use crate::model::limits::{MAX_MULTI_COMMANDS, MAX_TRANSACTION_BYTES, MAX_TRANSACTION_COMMANDS};
+use crate::model::limits::{MAX_RESULT_BYTES, MAX_TRANSACTION_COMMANDS, MAX_VALUE_BYTES};
 use crate::model::{Answer, Key, Query, Version};
 use crate::resp::control;
 use crate::resp::session::{Queue, Session, note};
 use crate::resp::wire::WORD_BYTES;
-use crate::service::{Code, Consistency, Error, Executed};
+use crate::service::{Code, Consistency, Error, Executed, Fault};
 
-/// Most memory of the commands that wait for EXEC: the largest transaction with the most commands, of a few words each.
-const MAX_QUEUED_BYTES: usize = 4 * MAX_TRANSACTION_BYTES;
+/// Most memory of the commands that wait for EXEC, beside the bytes of their words. It bounds their number.
+const MAX_QUEUED_BYTES: usize = 64 << 20;
 
 /// The memory of a queued word beside its bytes.
 const QUEUED_WORD_BYTES: usize = 32;
@@ -47,17 +47,35 @@ pub(super) fn enqueue(
     output: &mut Output,
 ) {
     let Some(queue) = &mut session.queue else { return };
-    let bytes = WORD_BYTES + request.words(0).map(|word| word.len() + QUEUED_WORD_BYTES).sum::<usize>();
-    if queue.specs.len() >= MAX_MULTI_COMMANDS || queue.bytes + bytes > MAX_QUEUED_BYTES {
-        queue.is_broken = true;
-        return output.error(&format!(
-            "ERR the transaction is too large: it may have {MAX_MULTI_COMMANDS} commands and write {MAX_TRANSACTION_BYTES} bytes"
-        ));
+    let word_bytes = request.words(0).map(<[u8]>::len).sum::<usize>();
+    let bytes = queue.bytes + word_bytes + WORD_BYTES + request.len() * QUEUED_WORD_BYTES;
+    if bytes as u64 > MAX_VALUE_BYTES {
+        let spare_bytes = session.shared.gate.kv().map_or(u64::MAX, |kv| kv.spare_bytes());
+        if let Err(failure) = check_size(bytes, queue.word_bytes() + word_bytes, spare_bytes) {
+            queue.is_broken = true;
+            return output.fail(&failure);
+        }
     }
-    queue.bytes += bytes;
+    queue.bytes = bytes;
     queue.push(spec, request);
     note(&session.client.queued, queue.specs.len());
     output.simple("QUEUED");
+}
+
+/// Checks a queue of `bytes`, of which its words take `word_bytes`. It is copied when it grows.
+fn check_size(bytes: usize, word_bytes: usize, spare_bytes: u64) -> Result<(), Failure> {
+    let limit = if word_bytes > MAX_RESULT_BYTES {
+        format!("its arguments may have at most {MAX_RESULT_BYTES} bytes")
+    } else if bytes - word_bytes > MAX_QUEUED_BYTES {
+        format!(
+            "its queue has {MAX_QUEUED_BYTES} bytes, of which a command takes {WORD_BYTES} and each word {QUEUED_WORD_BYTES}"
+        )
+    } else if bytes as u64 > spare_bytes {
+        return Err(Fault::NoSpareMemory.into());
+    } else {
+        return Ok(());
+    };
+    Err(Failure::new(format!("ERR the transaction is too large: {limit}")))
 }
 
 /// MULTI.

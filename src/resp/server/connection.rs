@@ -20,12 +20,13 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 use tokio::time::{Duration, timeout};
 
 use crate::boxed::boxed;
-use crate::commands::{Output, Requests};
+use crate::commands::{Failure, Output, Requests};
+use crate::model::limits::MAX_VALUE_BYTES;
 use crate::net::{Stopping, Stream, Watch};
-use crate::resp::execute::{Input, Outlet, execute, session_bytes};
+use crate::resp::execute::{Input, Outlet, YIELD_BYTES, execute, reject, session_bytes};
 use crate::resp::session::Session;
-use crate::resp::wire::Parser;
-use crate::service::{Part, Share};
+use crate::resp::wire::{Parser, Skip, Violation};
+use crate::service::{Fault, Part, Share};
 
 /// Limits of the input that the node reads and drops after a protocol error.
 const MAX_DRAIN_BYTES: u64 = 1 << 30;
@@ -78,6 +79,8 @@ pub(super) struct Connection<S: Stream> {
     output: Output,
     /// Whether the client has got a protocol error, and may still be sending the request.
     is_rejected: bool,
+    /// The rest of a request that was too large.
+    skip: Option<Skip>,
 }
 
 impl<S: Stream> Connection<S> {
@@ -93,6 +96,7 @@ impl<S: Stream> Connection<S> {
             used: Requests::default(),
             output: Output::default(),
             is_rejected: false,
+            skip: None,
         }
     }
 
@@ -221,6 +225,9 @@ impl<S: Stream> Connection<S> {
     /// Answers the requests that have arrived, and those that are read ahead meanwhile. `false`: the connection is to end.
     async fn answer(&mut self) -> io::Result<bool> {
         while self.answer_buffer().await? {
+            if self.input.buffer.len() >= YIELD_BYTES {
+                tokio::task::yield_now().await;
+            }
             if !self.input.has_ahead() {
                 return Ok(true);
             }
@@ -232,7 +239,58 @@ impl<S: Stream> Connection<S> {
 
     /// Answers the complete requests in the buffer. `false`: the connection is to end.
     async fn answer_buffer(&mut self) -> io::Result<bool> {
-        let Connection { stream, session, watch, input, parser, used, output, is_rejected } = self;
+        loop {
+            let result = match self.drop_skipped()? {
+                Ok(true) => self.answer_requests().await?,
+                Ok(false) => return Ok(true),
+                Err(violation) => return boxed(self.fail(violation.to_string())).await,
+            };
+            let Connection { session, parser, input, .. } = self;
+            let failure = match result {
+                _ if session.is_closing => return Ok(false),
+                Ok(()) if has_memory(session, parser, input).await => {
+                    return Ok(true);
+                }
+                Ok(()) => Fault::NoSpareMemory.into(),
+                Err(violation) => {
+                    let text = parser.explain(&violation, &input.buffer);
+                    if !parser.is_only_too_large(&violation, &input.buffer) {
+                        return boxed(self.fail(text)).await;
+                    }
+                    Failure::new(format!("ERR {text}"))
+                }
+            };
+            self.skip = Some(self.parser.skip(&mut self.input.buffer));
+            reject(&mut self.session, None, &failure, &mut self.output);
+            boxed(self.send()).await?;
+        }
+    }
+
+    /// Drops the bytes of a request that was too large. Returns whether the buffer begins with a new one.
+    fn drop_skipped(&mut self) -> io::Result<Result<bool, Violation>> {
+        let Some(skip) = &mut self.skip else { return Ok(Ok(true)) };
+        let has_ended = skip.advance(&mut self.input.buffer);
+        self.skip.take_if(|_| has_ended != Ok(false));
+        self.input.release(session_bytes(&self.session))?;
+        Ok(has_ended)
+    }
+
+    /// Sends a protocol error. Returns `false`, because the connection is to end.
+    async fn fail(&mut self, text: String) -> io::Result<bool> {
+        self.session.is_closing = true;
+        self.is_rejected = true;
+        self.output.error(&format!("ERR Protocol error: {text}"));
+        self.send().await.map(|()| false)
+    }
+
+    async fn send(&mut self) -> io::Result<()> {
+        let Connection { stream, session, watch, input, output, .. } = self;
+        Outlet { stream, watch, input }.send(session, output).await
+    }
+
+    /// Runs the complete requests in the buffer, and returns the violation that follows them.
+    async fn answer_requests(&mut self) -> io::Result<Result<(), Violation>> {
+        let Connection { stream, session, watch, input, parser, used, output, .. } = self;
         let result = loop {
             parser.is_strict = session.is_stranger();
             let before = input.buffer.len();
@@ -257,16 +315,19 @@ impl<S: Stream> Connection<S> {
                 break result;
             }
         };
-        if let Err(violation) = result
-            && !session.is_closing
-        {
-            session.is_closing = true;
-            *is_rejected = true;
-            output.error(&format!("ERR Protocol error: {}", parser.explain(&violation, &input.buffer)));
-            Outlet { stream, watch, input }.send(session, output).await?;
-        }
-        Ok(!session.is_closing)
+        Ok(result)
     }
+}
+
+/// Whether the node has the memory for the request under way. A long one is checked whenever its buffer has to grow.
+async fn has_memory(session: &Session, parser: &Parser, input: &Input) -> bool {
+    let length = input.buffer.len();
+    let bytes = parser.expected_bytes(length);
+    if bytes as u64 <= MAX_VALUE_BYTES || length < input.buffer.capacity() {
+        return true;
+    }
+    let Ok(kv) = session.shared.gate.kv() else { return true };
+    boxed(kv.has_memory_to_receive(bytes)).await
 }
 
 /// Reads and drops input until it ends, pauses or reaches a limit.

@@ -135,6 +135,10 @@ impl Queue {
         self.specs.push(spec);
     }
 
+    pub(crate) fn word_bytes(&self) -> usize {
+        self.words.len()
+    }
+
     pub(crate) fn into_parts(self) -> (Vec<&'static Spec>, Requests) {
         (self.specs, Requests { bytes: self.words.into(), spans: self.spans, ends: self.ends })
     }

@@ -1,6 +1,11 @@
 //! The Redis serialization protocol: bytes to requests. No I/O, and no command is known here.
 
+mod line;
 mod request;
+mod skip;
+mod violation;
 
+pub use request::Parser;
 pub(crate) use request::{MAX_REQUEST_BYTES, WORD_BYTES};
-pub use request::{Parser, Violation};
+pub(crate) use skip::Skip;
+pub use violation::Violation;

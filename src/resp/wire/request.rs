@@ -8,15 +8,16 @@
 //! A [`Parser`] finds the requests in a buffer and notes the positions of their arguments. It copies nothing and reads
 //! no byte twice, even if requests arrive in small pieces. Errors begin with the texts of Redis.
 
-use bytes::BytesMut;
+use bytes::{Buf, BytesMut};
 
-use crate::commands::{Requests, Span, integer, split_words};
-
-/// Longest line: an inline command, or the head of an array or a bulk string.
-const MAX_LINE_BYTES: usize = 64 << 10;
+use super::line::{Line, MAX_LINE_BYTES, number};
+use super::skip::Skip;
+use super::violation::Violation;
+use crate::commands::{Requests, Span, split_words};
+use crate::model::limits::{self, MAX_RESULT_BYTES};
 
 /// Most arguments of a request.
-const MAX_ARGUMENTS: i64 = 1 << 18;
+const MAX_ARGUMENTS: i64 = limits::MAX_ARGUMENTS as i64;
 
 /// Memory for a word beside its bytes: its span, and the query or command that it becomes.
 pub(crate) const WORD_BYTES: usize = 128;
@@ -24,49 +25,14 @@ pub(crate) const WORD_BYTES: usize = 128;
 /// Words after which the parser begins no further request until the complete ones are taken.
 const WORDS_A_TURN: usize = 1 << 16;
 
-/// Longest argument. The store's limit for values is always lower, so that long values get their own error.
-pub(crate) const MAX_BULK_BYTES: i64 = 32 << 20;
+/// Longest request.
+pub(crate) const MAX_REQUEST_BYTES: usize = MAX_RESULT_BYTES;
 
-/// Longest request. No transaction takes half as much.
-pub(crate) const MAX_REQUEST_BYTES: usize = 64 << 20;
+/// Longest argument. The store's limit for values is always lower, so that long values get their own error.
+const MAX_BULK_BYTES: i64 = MAX_REQUEST_BYTES as i64;
 
 /// Most arguments, and longest argument, before a client has logged in: enough for the login. As in Redis.
 const STRICT: (i64, i64) = (10, 16 << 10);
-
-/// Bytes that are no request. The client gets the error, and the connection ends.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Violation {
-    /// The number of arguments is invalid or too large.
-    #[error("invalid multibulk length")]
-    ArrayLength,
-    /// The length of an argument is invalid, too large, or not that of its bytes.
-    #[error("invalid bulk length")]
-    BulkLength,
-    /// A client that has to log in first sends too many arguments.
-    #[error("unauthenticated multibulk length")]
-    StrangerArrayLength,
-    /// A client that has to log in first sends an argument that is too long.
-    #[error("unauthenticated bulk length")]
-    StrangerBulkLength,
-    /// An argument does not begin with `$`.
-    #[error("expected '$', got '{}'", char::from(*.0))]
-    NoBulk(u8),
-    /// The head of an array does not end.
-    #[error("too big mbulk count string")]
-    LongArrayHead,
-    /// The head of an argument does not end.
-    #[error("too big bulk count string")]
-    LongBulkHead,
-    /// A line does not end.
-    #[error("too big inline request")]
-    LongLine,
-    /// A quoted word does not end, or something follows its end.
-    #[error("unbalanced quotes in request")]
-    Quotes,
-    /// The arguments together are too long.
-    #[error("too big request")]
-    TooLarge,
-}
 
 /// Finds requests in a buffer that grows at its end.
 #[derive(Debug, Default)]
@@ -141,6 +107,34 @@ impl Parser {
     /// The memory that the parsed words need beside the buffer: to wait, or to run once a request is complete.
     pub(crate) fn parsed_bytes(&self) -> usize {
         self.spans.len() * if self.has_whole() { WORD_BYTES } else { size_of::<Span>() }
+    }
+
+    /// The least size of the request under way, in a buffer of `length`. It needs about twice that memory.
+    pub(crate) fn expected_bytes(&self, length: usize) -> usize {
+        self.wanted().max(length) + (self.spans.len() + self.missing) * WORD_BYTES / 2
+    }
+
+    /// Whether the request with a violation that [`Parser::advance`] has just returned is only too large: Redis would read it.
+    pub(crate) fn is_only_too_large(&self, violation: &Violation, buffer: &[u8]) -> bool {
+        matches!(violation, Violation::ArrayLength | Violation::BulkLength | Violation::TooLarge)
+            && !self.is_strict
+            && self.bulk.is_none()
+            && self.rest().accepts(buffer.get(self.at..).unwrap_or_default())
+    }
+
+    /// Gives up the request under way, after the complete ones were taken. Returns its rest.
+    pub(crate) fn skip(&mut self, buffer: &mut BytesMut) -> Skip {
+        let rest = self.rest();
+        buffer.advance(self.at);
+        *self = Parser::default();
+        rest
+    }
+
+    fn rest(&self) -> Skip {
+        match self.bulk {
+            Some(length) => Skip { arguments: Some(self.missing - 1), bytes: length + 2 },
+            None => Skip { arguments: Some(self.missing).filter(|missing| *missing > 0), bytes: 0 },
+        }
     }
 
     /// The text of a violation that [`Parser::advance`] has just returned, with the limit that the request exceeds.
@@ -258,37 +252,6 @@ impl Parser {
     }
 }
 
-/// The content of a line after its first byte.
-enum Line {
-    /// It does not end yet.
-    Partial,
-    /// A number, and the position of the next line.
-    Number(i64, usize),
-    /// Something else.
-    Other,
-}
-
-/// Reads the number in the line that begins at `at`. Only one spelling of each number counts.
-fn number(buffer: &[u8], at: usize) -> Line {
-    let digits = buffer.get(at + 1..).unwrap_or_default();
-    let mut value = 0;
-    for (n, byte) in digits.iter().enumerate().take(10) {
-        match byte {
-            b'0'..=b'9' if n == 0 || value > 0 => value = value * 10 + i64::from(byte - b'0'),
-            b'\r' if n > 0 && digits.len() > n + 1 => return Line::Number(value, at + n + 3),
-            _ => break,
-        }
-    }
-    let Some(length) = digits.iter().position(|byte| *byte == b'\r') else { return Line::Partial };
-    if digits.len() < length + 2 {
-        return Line::Partial;
-    }
-    match digits.get(..length).and_then(integer) {
-        Some(value) => Line::Number(value, at + length + 3),
-        None => Line::Other,
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -334,7 +297,7 @@ mod tests {
             (b"*99999999999\r\n", "invalid multibulk length"),
             (b"*1\r\n$-1\r\n", "invalid bulk length"),
             (b"*1\r\n$99999999999999999999\r\n", "invalid bulk length"),
-            (b"*1\r\n$99999999\r\n", "invalid bulk length"),
+            (b"*1\r\n$999999999\r\n", "invalid bulk length"),
             (b"*1\r\n:3\r\n", "expected '$', got ':'"),
             (b"SET a \"b\r\n", "unbalanced quotes in request"),
             (b"SET a \"b\"c\r\n", "unbalanced quotes in request"),
@@ -351,9 +314,9 @@ mod tests {
     #[test]
     fn a_request_is_bounded() {
         let mut bytes = b"*9\r\n".to_vec();
-        for _ in 0..3 {
-            bytes.extend_from_slice(format!("${MAX_BULK_BYTES}\r\n").as_bytes());
-            bytes.resize(bytes.len() + MAX_BULK_BYTES as usize, b'x');
+        for _ in 0..2 {
+            bytes.extend_from_slice(format!("${}\r\n", MAX_BULK_BYTES / 2).as_bytes());
+            bytes.resize(bytes.len() + MAX_BULK_BYTES as usize / 2, b'x');
             bytes.extend_from_slice(b"\r\n");
         }
         assert_eq!(read(&bytes, bytes.len()).1, Some(Violation::TooLarge));

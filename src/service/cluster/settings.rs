@@ -117,9 +117,15 @@ impl ClusterSettings {
         // A setting that needs a higher level fails, and must not hold up the memory limit.
         let is_possible =
             |(setting, value): &Assignment| setting.check_level(value, self.node.level()).is_ok();
-        let (possible, others) = wanted.iter().filter(|one| differs(one)).cloned().partition(is_possible);
+        let wanted = wanted.iter().map(|(setting, value)| (*setting, self.fit(setting, value.clone())));
+        let (possible, others) = wanted.filter(differs).partition(is_possible);
         self.change(&Principal::Node.into(), possible).await?;
         self.change(&Principal::Node.into(), others).await
+    }
+
+    /// A value of this node's configuration, lowered to the maximum of the cluster's feature level.
+    pub(crate) fn fit(&self, setting: &Setting, value: SettingValue) -> SettingValue {
+        setting.fit_to(value, self.node.level())
     }
 
     /// Gives the prefixes for redelivery to a server that is about to become a cluster. Once it has other voters, an empty

@@ -19,7 +19,8 @@ use super::read_limit;
 use crate::boxed::boxed;
 use crate::commands::{Batch, Call, Flags, Replies, Terms, evaluate};
 use crate::model::Level;
-use crate::raft::Consistency;
+use crate::model::limits::{MAX_ROUND_BYTES, MAX_VALUE_BYTES};
+use crate::raft::{Consistency, run_long};
 use crate::service::context::Context;
 use crate::service::error::Error;
 
@@ -92,7 +93,8 @@ impl Executor {
             };
             terms.reply_bytes = granted.max(READ_REPLY_BYTES);
             view.spare_bytes = self.node.spare_bytes();
-            let replies = evaluate(&mut view, None, calls, terms, &|view| pace(view, context.deadline));
+            let mut read = || evaluate(&mut view, None, calls, terms, &|view| pace(view, context.deadline));
+            let replies = if granted as u64 > MAX_VALUE_BYTES { run_long(read) } else { read() };
             terms.reply_bytes = granted;
             if !view.take_missing().is_empty() {
                 return Ok(None);
@@ -126,12 +128,13 @@ impl Executor {
         {
             return Ok(replies);
         }
+        let batch = Batch::new(calls, terms.clone());
+        if level < Level::LONG_VALUES && batch.size() > MAX_ROUND_BYTES {
+            boxed(self.levels.require_level(Level::LONG_VALUES, "a command or transaction above 16 MiB"))
+                .await?;
+        }
         self.failover.wait_for_leader(context).await?;
-        let write = async {
-            Ok::<_, Error>(
-                self.node.evaluate(Batch::new(calls, terms.clone()), &context.write_options()).await?,
-            )
-        };
+        let write = async { Ok::<_, Error>(self.node.evaluate(batch, &context.write_options()).await?) };
         if calls.iter().any(|call| call.spec.flags.has(Flags::FLUSHES)) {
             return boxed(self.audit.audited_clear(context, write, |replies| replies.counts.clears > 0))
                 .await;

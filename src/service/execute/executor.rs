@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use super::edit_locks::EditLocks;
 use crate::boxed::boxed;
-use crate::model::limits::MAX_VALUE_BYTES;
 use crate::model::{
     Answer, Command, Database, Denial, Level, Listing, Outcome, Principal, Query, Timestamp, Transaction,
 };
@@ -139,7 +138,7 @@ fn denied(answer: &Answer) -> Option<Denial> {
     }
 }
 
-/// The longest value that a front-end must read.
+/// The longest value that the store takes.
 pub(crate) fn max_value_bytes(node: &Node) -> u64 {
-    node.max_value_bytes().min(MAX_VALUE_BYTES)
+    node.max_value_bytes().min(node.level().max_value_bytes())
 }

@@ -11,7 +11,7 @@ use super::job::Job;
 use super::read_limit::value_bytes;
 use crate::boxed::boxed;
 use crate::commands::{Call, Counts, Failure, Output, Plan, Protocol, Replies, Results, Shape, Terms};
-use crate::model::limits::{MAX_TRANSACTION_BYTES, MAX_TRANSACTION_COMMANDS};
+use crate::model::limits::{MAX_TRANSACTION_BYTES, MAX_TRANSACTION_COMMANDS, MAX_VALUE_BYTES};
 use crate::model::{
     Answer, Check, Command, Condition, FailedCheck, Key, Level, Mode, Outcome, Query, Rules, Timestamp,
     Transaction, TransactionTooLarge, Version,
@@ -170,7 +170,14 @@ impl Executor {
         let clears_shard = self.node.is_sharded() && plan.commands.contains(&Command::Clear);
         let is_too_large = plan.level >= Level::TAGS
             && plan.commands.iter().any(|command| command.exceeds(plan.max_value_bytes));
-        (fits && !clears_shard && !is_too_large).then_some((plan, shapes))
+        // Only a round can be staged. The buffer bounds the size of the commands, and takes no time to measure.
+        let is_long = calls.first().is_some_and(|call| call.request.buffer_bytes() as u64 > MAX_VALUE_BYTES)
+            && plan.level >= Level::LONG_VALUES
+            && !plan.commands.is_empty()
+            && (plan.is_unit
+                || terms.is_atomic
+                || plan.commands.iter().any(|command| command.exceeds(MAX_VALUE_BYTES)));
+        (fits && !clears_shard && !is_too_large && !is_long).then_some((plan, shapes))
     }
 
     /// `None` if the values would have to be copied and are large. The store shares those, so they have taken no memory yet.

@@ -219,7 +219,9 @@ fn assemble(reply: RecordsReply) -> Result<Option<Versioned>, Error> {
     for record in &reply.records {
         let Import { version, ttl_ms, content, .. } = decode_import(record).map_err(|_| Error::Internal)?;
         let value = match (content, held.take().map(|held| held.value)) {
-            (Imported::Absent, _) | (Imported::FieldTtls(_), None) => continue,
+            (Imported::Absent | Imported::Tail(_) | Imported::Unpack, _) | (Imported::FieldTtls(_), None) => {
+                continue;
+            }
             (Imported::FieldTtls(_), Some(hash)) => hash,
             (Imported::String(string), _) => Value::String(string),
             (Imported::Part { kind, elements, .. }, before) => {

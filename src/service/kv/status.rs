@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::parts::Kv;
 use crate::history::{Durations, Sample, Slow, SlowDetails};
+use crate::model::limits::MAX_VALUE_BYTES;
 use crate::model::{Database, Found, Level, Policy, Principal, Timestamp};
 use crate::raft::{Base, Saves};
 use crate::service::caller::Caller;
@@ -177,9 +178,20 @@ impl Kv {
         self.node.status().is_out_of_disk
     }
 
-    /// The longest value that a front-end must read. It may refuse longer ones.
+    /// The longest value that a front-end must read. It may refuse longer ones. Only Redis commands can write a value
+    /// above [`MAX_VALUE_BYTES`].
     pub fn max_value_bytes(&self) -> u64 {
-        max_value_bytes(&self.node)
+        max_value_bytes(&self.node).min(MAX_VALUE_BYTES)
+    }
+
+    /// Whether this node has the memory to receive a long request of `bytes`. It may wait briefly for that.
+    pub(crate) async fn has_memory_to_receive(&self, bytes: usize) -> bool {
+        self.node.has_memory_to_receive(bytes).await
+    }
+
+    /// The memory that a command may take while it runs.
+    pub(crate) fn spare_bytes(&self) -> u64 {
+        self.node.spare_bytes()
     }
 
     /// Whether there has ever been a second shard or a placement rule.

@@ -9,17 +9,25 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep_until};
 
 use super::catalog::Moves;
+use crate::boxed::boxed;
+use crate::model::codec::encode_import;
+use crate::model::limits::{MAX_TRANSACTION_BYTES, MAX_VALUE_BYTES};
 use crate::model::{
     Attempt, Cause, Import, Imported, Key, Operation, Outcome, Shard, Slot, SlotRange, Timestamp, Version,
     shift_deadlines,
 };
-use crate::raft::Stored;
+use crate::raft::{Stored, run_long};
 use crate::service::error::Error;
 use crate::service::shards::imports;
 
 /// A chunk ends at one of these sizes, so that its apply delays no request for long.
 const CHUNK_BYTES: usize = 512 << 10;
 const CHUNK_IMPORTS: usize = 2_048;
+
+/// The name under which a long import arrives begins with this much of its key, which has any prefix of a rule.
+const KEPT_NAME_BYTES: usize = 1 << 10;
+/// The search for such a name in the moving hash slots ends after this many.
+const MAX_NAME_ATTEMPTS: u32 = 1 << 20;
 
 /// The changed keys are sent at most this often before the freeze.
 const MAX_PASSES: usize = 8;
@@ -140,13 +148,47 @@ impl<'a> Sender<'a> {
             return self.add(absent, None).await;
         };
         for import in imports(key, &entry.value, *version, None) {
-            self.add(import, entry.deadline).await?;
+            match import.size() > MAX_TRANSACTION_BYTES {
+                true => boxed(self.add_long(import, entry.deadline)).await?,
+                false => self.add(import, entry.deadline).await?,
+            }
         }
         Ok(())
     }
 
+    /// Sends an import that exceeds a transaction as a staged string, in pieces. The target then unpacks that.
+    async fn add_long(&mut self, import: Import, deadline: Option<Timestamp>) -> Result<(), Halt> {
+        if matches!(import.content, Imported::FieldTtls(_)) {
+            return Err(Halt::Fail(format!(
+                "a hash field with a TTL has a name of more than {MAX_VALUE_BYTES} bytes"
+            )));
+        }
+        let key = self.name_beside(&import.key)?;
+        let piece = |content| Import { key: key.clone(), version: import.version, ttl_ms: None, content };
+        let mut rest = run_long(|| encode_import(&import));
+        self.add(piece(Imported::String(rest.split_to(CHUNK_BYTES))), None).await?;
+        while !rest.is_empty() {
+            self.add(piece(Imported::Tail(rest.split_to(CHUNK_BYTES.min(rest.len())))), None).await?;
+        }
+        self.add(piece(Imported::Unpack), deadline).await
+    }
+
+    /// A name in the moving hash slots that no key has.
+    fn name_beside(&self, key: &Key) -> Result<Key, Halt> {
+        let map = self.moves.shards.map()?;
+        let start = &key.as_bytes()[..key.as_bytes().len().min(KEPT_NAME_BYTES)];
+        let boot = self.moves.node.boot_id();
+        let mut names = (0..MAX_NAME_ATTEMPTS)
+            .map(|number| [start, format!(":moving:{boot:016x}:{number}").as_bytes()].concat());
+        let name = names.find(|name| map.catalog.rules.slot(key.database(), name).is_in(self.slots));
+        let name = name.and_then(|name| Key::new(name).ok());
+        Ok(name
+            .ok_or(Halt::Fail("no temporary name fits the hash slots of a long value".into()))?
+            .in_database(key.database()))
+    }
+
     async fn add(&mut self, import: Import, deadline: Option<Timestamp>) -> Result<(), Halt> {
-        // The largest value fills a transaction by itself.
+        // An import may fill a transaction by itself.
         if self.pending_bytes + import.size() > CHUNK_BYTES || self.pending.len() >= CHUNK_IMPORTS {
             self.flush().await?;
         }

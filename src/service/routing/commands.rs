@@ -11,7 +11,7 @@ use crate::boxed::{boxed, join_all};
 use crate::commands::{Batch, Call, Replies, Spread, Target, Terms};
 use crate::model::limits::{MAX_READ_BYTES, MAX_ROUND_BYTES};
 use crate::model::{HashSlot, Shard, ShardId};
-use crate::raft::WriteError;
+use crate::raft::{Fault, WriteError};
 use crate::service::error::Error;
 use crate::service::execute::{Job, read_limit};
 
@@ -133,8 +133,15 @@ impl Route<'_> {
             }
             let may_write = calls.iter().any(|call| call.spec.may_write());
             let batch = Batch::new(calls, terms);
-            if batch.size() > MAX_ROUND_BYTES {
-                return Err(WriteError::TooLarge.into());
+            let bytes = batch.size();
+            if bytes > MAX_ROUND_BYTES {
+                let node = &self.router.node;
+                if bytes > node.level().max_batch_bytes() {
+                    return Err(WriteError::TooLarge.into());
+                }
+                if !node.has_memory_to_receive(bytes).await {
+                    return Ok(Replies::rejected(&batch, &Fault::NoSpareMemory.into()));
+                }
             }
             self.router.shards.execute(job.context, shard, &batch, may_write, job.consistency).await
         })

@@ -18,7 +18,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 
 use super::directory::Shards;
 use super::peers::DOWN_AFTER;
-use super::wire::{consistency_code, decode_error, reply_of};
+use super::wire::{consistency_code, decode_error, encode_error, reply_of};
 use crate::boxed::{boxed, join_all};
 use crate::commands::{Batch, Replies};
 use crate::model::code::Code;
@@ -27,7 +27,7 @@ use crate::model::{Address, FOREIGN_SENDER, Shard};
 use crate::raft::message::{
     ExecuteRequest, ShardCall, ShardReply, ShardRequest, ShardResponse, StatusReply, StatusRequest, WriteTag,
 };
-use crate::raft::{CallError, Consistency, Link};
+use crate::raft::{CallError, Consistency, Link, Rejection};
 use crate::service::context::Context;
 use crate::service::error::Error;
 
@@ -253,7 +253,16 @@ impl Shards {
         boxed(async move {
             let link = self.peers.link(&self.node, &member.peer)?;
             let mut response =
-                exchange(&link, request, self.peers.tag_base(shard).is_some(), deadline).await?;
+                match exchange(&link, request, self.peers.tag_base(shard).is_some(), deadline).await {
+                    // The member is well, but takes no request of this length now.
+                    Err(CallError::Refused(Rejection::Memory)) => {
+                        return Ok(ShardReply::Error(encode_error(&Error::OutOfMemory)));
+                    }
+                    Err(CallError::Refused(Rejection::Slow)) => {
+                        return Ok(ShardReply::Error(encode_error(&Error::Overloaded)));
+                    }
+                    response => response?,
+                };
             if let Some(Ok(catalog)) = response.catalog.as_ref().map(decode_catalog) {
                 self.learn(&catalog, response.is_move_done, false);
             }
@@ -329,7 +338,7 @@ async fn exchange(
 ) -> Result<ShardResponse, CallError> {
     let left = deadline.saturating_duration_since(Instant::now());
     request.left_ms = (left - (left / 8).min(MAX_RESPONSE_RESERVE)).as_millis() as u64;
-    let response = timeout_at(deadline, link.ask_shard(request.to_bytes(), can_settle)).await;
+    let response = timeout_at(deadline, link.ask_shard(request.to_bytes(), can_settle, left)).await;
     let response = response.map_err(|_| CallError::Lost("timed out".into()))??;
     ShardResponse::from_bytes(response).map_err(|error| CallError::Lost(error.to_string()))
 }

@@ -2,6 +2,7 @@
 //!
 //! A changed leaf is rebuilt at its exact size. A changed branch is copied only if a clone shares it.
 
+use std::borrow::Cow;
 use std::mem;
 use std::ops::Range;
 use std::sync::Arc;
@@ -103,7 +104,10 @@ impl Splice {
                     }
                     return leaves;
                 }
-                let joined = [head, &run.bytes, tail].concat();
+                let joined: Cow<'_, [u8]> = match (head, tail) {
+                    ([], []) => run.bytes.as_slice().into(),
+                    _ => [head, &run.bytes, tail].concat().into(),
+                };
                 self.retained += shared_bytes(child, false);
                 if fits {
                     *child = Child::leaf(joined.into(), count);

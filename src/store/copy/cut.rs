@@ -29,12 +29,14 @@ use std::sync::{Arc, Weak};
 
 use bytes::Bytes;
 
+use super::held::Held;
+use crate::model::limits::MAX_VALUE_BYTES;
 use crate::model::{Database, Kind, Patch, Recency, Slot, Swap, Timestamp, Version};
 use crate::store::Globals;
 use crate::store::accounts::Records;
-use crate::store::collection::Collection;
 use crate::store::keyspace::{Databases, Keyspace, Record, Revision};
 use crate::store::registry::Registry;
+use crate::store::view::Value;
 
 const CHUNK_BYTES: usize = 256 << 10;
 /// Cost of a displaced recency toward the side's bound: a map's share.
@@ -45,6 +47,10 @@ const MAX_RECENCIES: usize = 1 << 15;
 
 /// An upper bound for the memory of a splice in a revision, without its bytes.
 const PATCH_BYTES: usize = 192;
+
+/// A value counts at most this much toward the side's bound. Writers would otherwise slow down for each long one, whose
+/// writer has found the memory for it already.
+const MAX_COUNTED_BYTES: usize = MAX_VALUE_BYTES as usize;
 
 /// An entry, lent to a visitor.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -127,7 +133,7 @@ impl Cut {
             .remove(&database.slot(record.slot()))
             .is_some_and(|held| held.strong_count() > 0)
         {
-            self.side.bytes += record.value().len();
+            self.side.bytes += record.value().len().min(MAX_COUNTED_BYTES);
         }
         self.is_within_budget()
     }
@@ -236,7 +242,7 @@ impl Cut {
         live: &Databases,
         max_slots: usize,
         max_bytes: usize,
-        visit: &mut dyn FnMut(RecordRef<'_>, Option<Collection>),
+        visit: &mut dyn FnMut(RecordRef<'_>, Option<Held>),
     ) -> Walk {
         let Some((database, start, end)) = self.next() else { return Walk::Done };
         let keyspace = self
@@ -250,7 +256,8 @@ impl Cut {
             at += 1;
             if let Some(record) = record.filter(|record| self.is_unchanged(database, record)) {
                 bytes += record.key().len() + record.value().len();
-                visit(self.at_cut(database, &record), record.collection());
+                let (lent, held) = (self.at_cut(database, &record), Held::of(&record));
+                visit(RecordRef { value: if held.is_some() { &[] } else { lent.value }, ..lent }, held);
             }
         }
         // Relaxed: writers hold the lock that this walk holds shared, which orders the two.
@@ -316,7 +323,7 @@ struct Head {
     end: usize,
     shared: Option<Bytes>,
     revision: Option<Arc<Revision>>,
-    collection: Option<Box<Collection>>,
+    held: Option<Box<Held>>,
 }
 
 impl Side {
@@ -332,15 +339,11 @@ impl Side {
 
     /// Shows every string.
     pub fn visit(&self, visit: &mut dyn FnMut(RecordRef<'_>)) {
-        self.visit_all(&mut |record, collection| {
-            if collection.is_none() {
-                visit(record);
-            }
-        });
+        self.visit_all(&mut |record, held| record.visit_string(held, visit));
     }
 
-    /// Shows every entry. The record of a collection has no value.
-    pub(crate) fn visit_all(&self, visit: &mut dyn FnMut(RecordRef<'_>, Option<Collection>)) {
+    /// Shows every entry. The record of a [`Held`] value has none.
+    pub(crate) fn visit_all(&self, visit: &mut dyn FnMut(RecordRef<'_>, Option<Held>)) {
         for chunk in &self.chunks {
             let mut start = 0;
             for head in &chunk.heads {
@@ -355,7 +358,7 @@ impl Side {
                         deadline: head.deadline,
                         recency: head.recency,
                     },
-                    head.collection.as_deref().cloned(),
+                    head.held.as_deref().cloned(),
                 );
                 start = head.end;
             }
@@ -363,10 +366,11 @@ impl Side {
     }
 
     fn push(&mut self, record: &RecordRef<'_>, stored: &Record<'_>, revision: Option<Arc<Revision>>) {
-        let value_bytes = if revision.is_some() { 0 } else { stored.value().len() };
-        let collection = stored.collection().map(Box::new);
-        let shared = stored.shared_value().filter(|_| collection.is_none());
-        let inside = if shared.is_some() { &[] } else { record.value };
+        let value_bytes = if revision.is_some() { 0 } else { stored.value().len().min(MAX_COUNTED_BYTES) };
+        let held = Held::of(stored).map(Box::new);
+        let revision = revision.filter(|_| held.is_none());
+        let shared = stored.shared_value().filter(|_| held.is_none());
+        let inside = if shared.is_some() || held.is_some() { &[] } else { record.value };
         let length = record.key.len() + inside.len();
         let has_room = |chunk: &Chunk| chunk.arena.len() + length <= CHUNK_BYTES;
         if !self.chunks.last().is_some_and(has_room) {
@@ -385,8 +389,19 @@ impl Side {
             end: chunk.arena.len(),
             shared: shared.filter(|_| revision.is_none()).cloned(),
             revision,
-            collection,
+            held,
         });
         self.bytes += record.key.len() + value_bytes + size_of::<Head>();
+    }
+}
+
+impl RecordRef<'_> {
+    /// Shows a string with its value, and skips a collection.
+    pub(in crate::store) fn visit_string(self, held: Option<Held>, visit: &mut dyn FnMut(RecordRef<'_>)) {
+        match held.map(Held::into_value) {
+            None => visit(self),
+            Some(Value::String(string)) => visit(RecordRef { value: &string, ..self }),
+            Some(Value::Collection(_)) => {}
+        }
     }
 }

@@ -9,11 +9,16 @@
 //! A part is the value of a record. The records of a collection follow each other, and differ in nothing else. The
 //! deadlines follow all fields.
 
+use std::borrow::Cow;
+
 use bytes::Bytes;
 
 use super::cut::RecordRef;
 use super::invalid::Invalid;
-use crate::model::{Edit, Elements, Kind, Slot, Timestamp, element_bytes, encode_element, shift_deadlines};
+use crate::model::limits::MAX_VALUE_BYTES;
+use crate::model::{
+    Edit, Elements, Kind, Slot, Timestamp, element_bytes, element_frame, encode_element, shift_deadlines,
+};
 use crate::store::collection::Collection;
 
 /// A part has at most this many bytes, or one element.
@@ -22,8 +27,23 @@ const PART_BYTES: usize = 32 << 10;
 /// The type of a part that holds deadlines.
 const DEADLINES: u8 = 64;
 
+/// A part of a collection.
+pub(crate) enum Part<'a> {
+    Short(Vec<u8>),
+    /// The consecutive slices of a part with a long element, which stays in its collection.
+    Long([Cow<'a, [u8]>; 4]),
+}
+
 /// The parts of a collection, in order.
 pub(crate) fn parts(collection: &Collection) -> impl Iterator<Item = Vec<u8>> {
+    lent_parts(collection).map(|part| match part {
+        Part::Short(bytes) => bytes,
+        Part::Long(slices) => slices.concat(),
+    })
+}
+
+/// As [`parts`], but copies no long element.
+pub(crate) fn lent_parts(collection: &Collection) -> impl Iterator<Item = Part<'_>> {
     let elements = split(collection.kind() as u8, collection.iter(), !collection.has_deadlines());
     elements.chain(split(DEADLINES, collection.deadline_pairs(), true))
 }
@@ -39,18 +59,25 @@ fn split<'a>(
     code: u8,
     elements: impl Iterator<Item = (&'a [u8], &'a [u8])>,
     is_last: bool,
-) -> impl Iterator<Item = Vec<u8>> {
+) -> impl Iterator<Item = Part<'a>> {
     let mut elements = elements.peekable();
     std::iter::from_fn(move || {
         let mut part = vec![code, 0];
-        let mut next = Some(elements.next()?);
+        let (name, value) = elements.next()?;
+        if (name.len() + value.len()) as u64 > MAX_VALUE_BYTES {
+            let [before_name, before_value] = element_frame(name, value);
+            part[1] = u8::from(is_last && elements.peek().is_none());
+            part.extend(before_name);
+            return Some(Part::Long([part.into(), name.into(), before_value.into(), value.into()]));
+        }
+        let mut next = Some((name, value));
         while let Some((name, value)) = next {
             encode_element(&mut part, &[name], value);
             next = elements
                 .next_if(|(name, value)| part.len() + element_bytes(name.len(), value.len()) <= PART_BYTES);
         }
         part[1] = u8::from(is_last && elements.peek().is_none());
-        Some(part)
+        Some(Part::Short(part))
     })
 }
 
@@ -68,6 +95,15 @@ impl Assembler {
         let elements = Elements::decode(Bytes::copy_from_slice(elements));
         let is_valid = |elements: &Elements| !elements.is_empty() && (kind.is_some() || *code == DEADLINES);
         Ok((kind, *is_last == 1, elements.filter(is_valid).ok_or(Invalid::Record)?))
+    }
+
+    /// Checks a part that lacks its last `omitted` bytes as far as possible. Returns whether it is the last one.
+    pub(crate) fn check(part: &[u8], omitted: usize) -> Result<bool, Invalid> {
+        match part {
+            _ if omitted == 0 => Ok(Assembler::decode(part)?.1),
+            [_, is_last @ (0 | 1), ..] => Ok(*is_last == 1),
+            _ => Err(Invalid::Record),
+        }
     }
 
     /// Adds the part in a record. Returns the collection after its last part.

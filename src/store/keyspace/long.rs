@@ -10,6 +10,7 @@
 
 use std::collections::BTreeSet;
 use std::mem::take;
+use std::ops::Range;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Weak};
 
@@ -137,6 +138,29 @@ impl Revision {
         self.retained_bytes.fetch_add(bytes, Ordering::Relaxed);
     }
 
+    /// Copies a part of the string. Unlike [`Revision::string`], it makes no splice copy the whole buffer.
+    pub(crate) fn read(self: &Arc<Revision>, range: Range<usize>) -> Vec<u8> {
+        let overlap = |patch: &Patch| patch.offset.max(range.start)..patch.end().min(range.end);
+        let mut replaced = Vec::new();
+        let mut revision = Arc::clone(self);
+        let mut window = loop {
+            let next = match &*revision.content.lock() {
+                Content::Whole(string) => break string[range.clone()].to_vec(),
+                Content::Before { next, patches, .. } => {
+                    replaced.extend(patches.iter().filter(|patch| !overlap(patch).is_empty()).cloned());
+                    Arc::clone(next)
+                }
+            };
+            revision = next;
+        };
+        for patch in replaced.iter().rev() {
+            let Range { start, end } = overlap(patch);
+            window[start - range.start..end - range.start]
+                .copy_from_slice(&patch.bytes[start - patch.offset..end - patch.offset]);
+        }
+        window
+    }
+
     /// Copies the string, unless this is its last revision.
     pub(crate) fn string(&self) -> Bytes {
         let mut steps = Vec::new();
@@ -205,6 +229,10 @@ mod tests {
                 revisions.push((long.revision(&string, &Arc::default()).unwrap(), model.clone()));
             }
             prop_assert!(revisions.iter().all(|(revision, then)| revision.string() == *then));
+            for (revision, then) in &revisions {
+                let windows = (0..then.len()).step_by(3_001).flat_map(|start| revision.read(start..then.len().min(start + 3_001)));
+                prop_assert!(windows.eq(then.iter().copied()));
+            }
         }
     }
 

@@ -33,7 +33,7 @@ pub(crate) use databases::{Databases, Place};
 pub(crate) use entries::{Keyspace, Pool, Totals, cost_of};
 pub(crate) use layout::Stamp;
 pub(crate) use long::Revision;
-pub(crate) use payload::{InPlace, Payload, Shared};
+pub(crate) use payload::{HashedString, InPlace, Payload, Shared};
 pub(crate) use prefetch::WINDOW;
 pub(crate) use record::Record;
 pub(crate) use tallies::SlotTally;

@@ -4,14 +4,36 @@ use std::borrow::Cow;
 
 use bytes::Bytes;
 
+use super::long::Long;
+use crate::model::limits::MAX_VALUE_BYTES;
 use crate::model::{Kind, Patch};
 use crate::store::collection::Collection;
+use crate::store::hash::value_hash;
 
 /// A value to be written into a record.
 pub(crate) enum Payload<'a> {
     /// A string, or a small collection in its packed form.
     Bytes(Kind, Cow<'a, [u8]>),
     Large(Box<Collection>),
+    Hashed(Box<HashedString>),
+}
+
+/// A string in the buffer that the store keeps, with its hashes. Storing it takes constant time.
+pub(crate) struct HashedString {
+    pub(super) bytes: Bytes,
+    pub(super) value_hash: u64,
+    pub(super) long: Option<Box<Long>>,
+}
+
+impl HashedString {
+    pub(super) fn new(bytes: Bytes) -> HashedString {
+        HashedString { value_hash: value_hash(&bytes), long: Long::of(&bytes), bytes }
+    }
+
+    /// For a string above [`MAX_VALUE_BYTES`]. At its feature level, only the hash of its blocks counts.
+    pub(crate) fn of_long(bytes: Bytes) -> HashedString {
+        HashedString { value_hash: 0, long: Long::of(&bytes), bytes }
+    }
 }
 
 /// A change of a value that lies outside its cell.
@@ -63,10 +85,19 @@ impl Shared {
 }
 
 impl Payload<'_> {
+    /// Shares the buffer of a long string, which must hold little else. Any other string is copied.
+    pub(crate) fn of_string(string: &Bytes) -> Payload<'_> {
+        match string.len() as u64 > MAX_VALUE_BYTES {
+            true => Payload::Hashed(Box::new(HashedString::of_long(string.clone()))),
+            false => string.into(),
+        }
+    }
+
     pub(crate) fn kind(&self) -> Kind {
         match self {
             Payload::Bytes(kind, _) => *kind,
             Payload::Large(collection) => collection.kind(),
+            Payload::Hashed(_) => Kind::String,
         }
     }
 }

@@ -10,7 +10,7 @@ use super::layout::{
 };
 use super::long::Long;
 use super::paged::Paged;
-use super::payload::{Payload, Shared};
+use super::payload::{HashedString, Payload, Shared};
 use crate::allocator;
 use crate::model::{Kind, Patch, Recency, Slot, Timestamp};
 use crate::store::collection::{Collection, Packed};
@@ -249,7 +249,13 @@ impl Records {
         value: impl Into<Payload<'v>>,
         stamp: Stamp,
     ) -> Address {
-        let (kind, value) = match value.into() {
+        let key_only = |value| Outer { key: key.into(), value, value_hash: 0, long: None };
+        let string = |HashedString { bytes, value_hash, long }| Outer {
+            value_hash,
+            long,
+            ..key_only(Shared::Bytes(bytes))
+        };
+        let (kind, outer) = match value.into() {
             Payload::Bytes(kind, value) => {
                 let size = size_inside(key, &value, stamp);
                 if size <= MAX_CELL && self.cells.is_roomy() {
@@ -257,13 +263,20 @@ impl Records {
                     write_inside(self.cells.at_mut(address), slot, key, (kind, &value), stamp);
                     return address;
                 }
-                (kind, Shared::Bytes(value.into_owned().into_boxed_slice().into()))
+                let bytes = value.into_owned().into_boxed_slice().into();
+                (
+                    kind,
+                    if kind == Kind::String {
+                        string(HashedString::new(bytes))
+                    } else {
+                        key_only(Shared::Bytes(bytes))
+                    },
+                )
             }
-            Payload::Large(collection) => (collection.kind(), Shared::Large(collection)),
+            Payload::Large(collection) => (collection.kind(), key_only(Shared::Large(collection))),
+            Payload::Hashed(hashed) => (Kind::String, string(*hashed)),
         };
-        let value_hash = if kind == Kind::String { value_hash(value.bytes()) } else { 0 };
-        let long = if kind == Kind::String { Long::of(value.bytes()) } else { None };
-        let number = self.take_outer(Outer { key: key.into(), value, value_hash, long });
+        let number = self.take_outer(outer);
         self.create_stub(slot, (kind, number), stamp)
     }
 

@@ -5,9 +5,7 @@ use crate::model::{
     Command, Condition, Database, Edit, Elements, Eviction, Expiry, Key, Kind, Level, Outcome, PopId,
     Principal, Receipts, RegistryChange, Round, Score, Settings, Swap, Tags, Timestamp, Transaction,
 };
-use crate::store::{
-    Collection, Effects, Fault, Loader, Prebuilt, RecordRef, Rights, Store, Value, View, Walk, parts,
-};
+use crate::store::{Effects, Fault, Loader, Prebuilt, RecordRef, Rights, Store, Value, View, Walk};
 
 type Step<'a> = &'a dyn Fn(&mut View<'_>) -> Result<(), Fault>;
 
@@ -67,12 +65,7 @@ fn reloaded(store: &mut Store) -> Store {
     for change in registry.changes().chain(registry.own_changes()) {
         loader.push_registry(&RegistryChange::decode(&change.encode()).unwrap());
     }
-    let mut visit = |record: RecordRef<'_>, collection: Option<Collection>| match collection {
-        None => loader.push(record).unwrap(),
-        Some(all) => {
-            parts(&all).for_each(|part| loader.push_part(RecordRef { value: &part, ..record }).unwrap())
-        }
-    };
+    let mut visit = |record: RecordRef<'_>, held| crate::store::tests::load(&mut loader, record, held);
     while store.walk_all(usize::MAX, usize::MAX, &mut visit) == Walk::More {}
     Store::load(loader).unwrap()
 }

@@ -325,11 +325,18 @@ fn operations_of_level_7_are_encoded_as_their_golden_file_says() {
 
 #[test]
 fn operations_of_level_8_are_encoded_as_their_golden_file_says() {
-    let operation = Operation::Shrink(crate::model::Ceiling { normal_bytes: 7_000, last_bytes: u64::MAX });
-    let transactions = vec![Transaction::single(operation.into())];
-    let entry = LogEntry { level: Level::LAST_RESORT, at: Timestamp(1), touches: Vec::new(), transactions };
-    assert_eq!(decode(&encode(&entry)).as_ref(), Ok(&entry));
-    assert_eq!(format!("{:x}\n", encode(&entry)), include_str!("../../../tests/golden/level-8.txt"));
+    let shrink = Operation::Shrink(crate::model::Ceiling { normal_bytes: 7_000, last_bytes: u64::MAX });
+    let import = |content| Import { key: Key::new("k").unwrap(), version: Version(3), ttl_ms: None, content };
+    let imports = vec![import(Imported::Tail("rest".into())), import(Imported::Unpack)];
+    let chunk = Operation::Chunk { attempt: Attempt { move_id: 1, number: 2 }, number: 0, imports };
+    let lines = [shrink, chunk].map(|operation| {
+        let transactions = vec![Transaction::single(operation.into())];
+        let entry =
+            LogEntry { level: Level::LAST_RESORT, at: Timestamp(1), touches: Vec::new(), transactions };
+        assert_eq!(decode(&encode(&entry)).as_ref(), Ok(&entry));
+        format!("{:x}\n", encode(&entry))
+    });
+    assert_eq!(lines.concat(), include_str!("../../../tests/golden/level-8.txt"));
 }
 
 /// Two shards after the move, and the catalogs that propose and adopt a rule for the keys with `q`.

@@ -3,13 +3,27 @@
 use super::entry::Fault;
 use super::state::View;
 use crate::model::limits::{MAX_RESULT_BYTES, MAX_ROUND_BYTES, MAX_STAGED_BYTES, MAX_TRANSACTION_BYTES};
-use crate::model::{Ceiling, Class, Key, Level, Mutation};
+use crate::model::{Ceiling, Class, Command, Key, Kind, Level, Mutation};
 
 /// The memory of an open key, with its place in the map.
 const OPENED_BYTES: usize = 400;
 
 /// Mutations exist this many times at once: as such, encoded, and as the result of apply.
 const LOG_COPIES: usize = 3;
+/// The same for a long string that shares its request at first, and then its entry with the store.
+const SHARED_COPIES: usize = 2;
+/// The same for a long element that is encoded twice, as in the order and the index of a sorted set.
+const INDEXED_COPIES: usize = 4;
+/// The search for such a value looks at this many mutations.
+const SEARCHED_MUTATIONS: usize = 8;
+
+/// A string keeps the buffer of its log entry if the rest of that is below this fraction of it.
+const REST_DIVISOR: usize = 64;
+
+/// Whether the store keeps a string in the buffer of its entry. Only a staged entry has a buffer of its own.
+pub(in crate::store) fn fills_entry(string: &[u8], entry_bytes: usize) -> bool {
+    string.len() > MAX_ROUND_BYTES && entry_bytes <= string.len() + string.len() / REST_DIVISOR
+}
 
 impl View<'_> {
     /// Counts memory that a command is about to take until it ends. It counts as work too.
@@ -73,17 +87,35 @@ impl View<'_> {
             true => (MAX_STAGED_BYTES, MAX_RESULT_BYTES),
             false => (MAX_ROUND_BYTES, MAX_TRANSACTION_BYTES),
         };
-        let memory = self.keys.len() * OPENED_BYTES
-            + LOG_COPIES * log_bytes
-            + self.string_bytes
-            + self.allocated_bytes;
+        let copies = if log_bytes > MAX_ROUND_BYTES { self.long_copies(log_bytes) } else { LOG_COPIES };
+        let replicated = copies * log_bytes + self.string_bytes;
+        let memory = self.keys.len() * OPENED_BYTES + replicated + self.allocated_bytes;
         if log_bytes > max_log_bytes {
             Err(self.unless_deferred(Fault::TooLarge(stated_bytes)))
-        } else if memory as u64 > self.spare_bytes {
+        } else if memory as u64 > self.spare_bytes || replicated as u64 > self.peer_spare_bytes {
             Err(self.unless_deferred(Fault::NoSpareMemory))
         } else {
             Ok(())
         }
+    }
+
+    /// How often mutations of `log_bytes` exist at once, if they are little more than one long value.
+    #[cold]
+    fn long_copies(&self, log_bytes: usize) -> usize {
+        let copies = |mutation: &Mutation| match mutation {
+            Mutation::Command(Command::Set { value, .. }) if !self.is_scripted => {
+                fills_entry(value, log_bytes).then_some(SHARED_COPIES)
+            }
+            Mutation::Edit { kind: Kind::SortedSet | Kind::Stream, edit, .. } => {
+                (mutation.size() / edit.count().max(1) > MAX_ROUND_BYTES).then_some(INDEXED_COPIES)
+            }
+            _ => None,
+        };
+        self.mutations[self.mark.mutations..]
+            .iter()
+            .take(SEARCHED_MUTATIONS)
+            .find_map(copies)
+            .unwrap_or(LOG_COPIES)
     }
 
     /// A unit fails for its size only if it does so alone.

@@ -34,6 +34,7 @@ mod write;
 pub(crate) use edit::HEAVY_ELEMENTS;
 pub(crate) use entry::Forecast;
 pub(crate) use entry::{Entry, Fault, Stored, Value};
+pub(super) use memory::fills_entry;
 pub(crate) use space::Space;
 pub(super) use space::excess;
 pub(crate) use state::{Forecaster, Lookups, Reach, Source, View};

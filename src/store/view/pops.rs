@@ -26,8 +26,8 @@ impl View<'_> {
         {
             let elements = Elements::from_pairs(all.range(ranks.clone()));
             let pop = HeldPop { id, renewed, key: key.clone(), kind, deadline: *deadline, is_head, elements };
-            if pop.elements.as_bytes().len() > MAX_TRANSACTION_BYTES {
-                // A snapshot holds a pop in one block.
+            // Below that level, a snapshot holds a pop in one block.
+            if self.level < Level::LONG_VALUES && pop.elements.as_bytes().len() > MAX_TRANSACTION_BYTES {
                 return Err(self.fail(Fault::TooLarge(MAX_TRANSACTION_BYTES)));
             }
             self.change_registry(RegistryChange::HoldPop(Box::new(pop)));

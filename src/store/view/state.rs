@@ -136,6 +136,8 @@ pub(crate) struct View<'a> {
     pub(super) has_pending: bool,
     /// The memory that the node can spare for this view.
     pub(crate) spare_bytes: u64,
+    /// The memory that each other voter can spare for the mutations.
+    pub(crate) peer_spare_bytes: u64,
     /// The memory that the running command has taken.
     pub(super) allocated_bytes: usize,
     /// The memory of padded and copied strings.
@@ -222,6 +224,7 @@ impl<'a> View<'a> {
             has_pops: false,
             has_pending: false,
             spare_bytes: u64::MAX,
+            peer_spare_bytes: u64::MAX,
             allocated_bytes: 0,
             string_bytes: 0,
         }

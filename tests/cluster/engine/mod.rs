@@ -17,6 +17,7 @@
 //! | `fields` | the TTLs of hash fields |
 //! | `durability` | collections and databases in logs, snapshots and backups |
 //! | `staging` | results that take several log entries |
+//! | `long_values` | values that travel in parts |
 //! | `access` | grants and feature levels |
 
 mod access;
@@ -26,6 +27,7 @@ mod failures;
 mod fields;
 mod forwarding;
 mod functions;
+mod long_values;
 mod order;
 mod pubsub;
 pub(crate) mod redelivery;

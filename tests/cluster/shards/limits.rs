@@ -4,6 +4,7 @@ use serde_json::json;
 
 use super::rig::{pair, post};
 use crate::harness::link::Link;
+use crate::harness::long::long_value;
 
 const EXCEEDED: &str = "may read or compute at most 134217728 bytes";
 
@@ -22,16 +23,31 @@ fn copies_between_shards_are_bounded() {
     (0..40).for_each(|_| assert!(link.reply().starts_with(b"$4000000")));
 }
 
-/// Goal: a field that no move could carry is rejected.
+/// Goal: a field and its value may together exceed the limit of a value only a little.
 #[test]
 fn a_field_and_its_value_share_a_limit() {
     let (_places, [mut first, _second]) = pair();
     let mut link = Link::to_node(&mut first);
+    assert!(link.call_with("HSET a ? ?", &vec![b'x'; 51 << 20]).starts_with("-ERR string exceeds"));
     let script = "local s = ('x'):rep(ARGV[1]) return redis.call('hset', KEYS[1], s, s)";
-    assert!(link.eval(script, "1 a 8388608").starts_with("-ERR"));
     assert_eq!(link.eval(script, "1 a 8372224"), "1");
     super::rig::remove(&first, 1);
     link.check(&[("HLEN a", "1")]);
+}
+
+/// Goal: long values reach another shard, and move with their hash slots. Nothing else arrives with them.
+#[test]
+fn long_values_move() {
+    let (_places, [mut first, _second]) = pair();
+    let mut link = Link::to_node(&mut first);
+    let value = long_value(1);
+    // The name of the second string has no hash tag.
+    link.write_long_keys("{a}", &value);
+    assert_eq!(link.call_with("SET a ?", &value), "OK");
+    super::rig::remove(&first, 1);
+    link.check_long_keys("{a}", &value);
+    assert!(link.bytes("GET a") == value);
+    link.check(&[("DBSIZE", "4")]);
 }
 
 #[test]

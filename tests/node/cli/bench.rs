@@ -194,7 +194,7 @@ fn a_server_comes_late() {
 fn all_requests_fail() {
     let directory = tempfile::tempdir().expect("a directory");
     let node = Node::start(directory.path());
-    let arguments = ["bench", "-n", "20", "-c", "2", "--mix", "set=1", "--value-size", "9000000"];
+    let arguments = ["bench", "-n", "20", "-c", "2", "--mix", "set=1", "--value-size", "17000000"];
     let output = node.client(&arguments);
     assert_eq!(output.status.code(), Some(5), "{}", complaint(&output));
     let text = String::from_utf8_lossy(&output.stdout).into_owned();

@@ -165,7 +165,7 @@ fn bytes_survive() {
     };
     assert_eq!(said(&set(&large)).1, 0);
     assert!(node.client(&["get", "large"]).stdout == large, "three million bytes are the same");
-    let refused = set(&vec![0; 9 << 20]);
+    let refused = set(&vec![0; 17 << 20]);
     assert_eq!(said(&refused).1, 5);
     assert!(complaint(&refused).contains("value-too-large"), "{}", complaint(&refused));
     assert!(node.client(&["get", "large"]).stdout == large);

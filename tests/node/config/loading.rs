@@ -43,7 +43,7 @@ fn defaults_are_those_of_the_layers() {
     assert_eq!(config.http, http::Config::default());
     assert_eq!(config.service, service::Config::default());
     assert_eq!(config.data_dir, Path::new("./data"));
-    assert_eq!(config.seed, Settings::default());
+    assert_eq!(config.seed, Settings { max_value_bytes: 100 << 20, ..Settings::default() });
     assert_eq!(config.wal, wal::Config::default());
     assert_eq!(config.wal_keep_bytes, 256 << 20);
     assert_eq!(config.snapshot, raft::SnapshotConfig::default());
@@ -247,7 +247,7 @@ fn bad_values() {
         ("store.max_bytes", "1,5GiB", "KiB"),
         ("store.max_keys", "-1", "store.max_keys"),
         ("store.eviction", "mru", "volatile-lru"),
-        ("store.max_value_bytes", "1GiB", "16711680"),
+        ("store.max_value_bytes", "1GiB", "104857600"),
         ("wal.durability", "never", "interval"),
         ("wal.segment_bytes", "1", "segment_bytes"),
         ("snapshot.every_bytes", "0", "every_bytes"),

@@ -329,7 +329,7 @@ fn a_batch_does_everything() {
 /// Goal: if one step fails, nothing is done, and the error names the step and whether it was applied.
 #[test]
 fn a_batch_does_nothing_if_a_step_fails() {
-    for node in layouts(&[]) {
+    for node in layouts(&[("store.max_value_bytes", "8MiB")]) {
         node.put("/v1/kv/text", b"abc");
         let failures = [
             (json!({"op": "check", "key": "text", "version": 9}), 412, "precondition-failed"),

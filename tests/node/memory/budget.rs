@@ -1,6 +1,6 @@
 //! Clients of all protocols share one memory budget.
 
-use std::io::{Read, Write};
+use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpStream};
 
 use super::probe::{MIB, gauge, start, status};
@@ -96,11 +96,10 @@ fn elements_of_a_request_are_limited() {
     let (_directory, mut node, mut link) = start();
     assert_eq!(link.pipeline(&["SET k 1", &format!("EXISTS{}", " k".repeat(70_000))])[1], ":70000");
     let mut reply = String::new();
-    send(node.redis_address(), "*262145\r\n").read_to_string(&mut reply).expect("the node replies");
-    assert_eq!(
-        reply,
-        "-ERR Protocol error: invalid multibulk length: a command may have at most 262144 arguments\r\n"
-    );
+    BufReader::new(send(node.redis_address(), "*1048577\r\n"))
+        .read_line(&mut reply)
+        .expect("the node replies");
+    assert_eq!(reply, "-ERR invalid multibulk length: a command may have at most 1048576 arguments\r\n");
     let json = format!("[{}0]", "0,".repeat(MIB)).into_bytes();
     let packed = [vec![0xdd, 0, 0x10, 0, 0], vec![0; MIB]].concat();
     for (kind, body) in [("application/json", json), ("application/msgpack", packed)] {

@@ -8,6 +8,7 @@ mod extremes;
 mod http2;
 mod jobs;
 mod limit;
+mod long_values;
 mod probe;
 mod release;
 mod resize;

@@ -93,7 +93,7 @@ fn unsupported_keys_can_be_skipped() {
         let mut server = Server::new();
         server.with_real(&real, flag, |link| {
             link.pipeline(&["SET good 1", "SET  empty", &format!("SET {} long", "k".repeat(5_000))]);
-            link.eval("for _, n in ipairs{2e5, 2e5, 2e5, 17e6, 1} do redis.call('RPUSH', 'list', string.rep('x', n)) end", "0");
+            link.eval("for _, n in ipairs{2e5, 2e5, 2e5, 105e6, 1} do redis.call('RPUSH', 'list', string.rep('x', n)) end", "0");
         });
         server.exits(&[flag], 74, "KVORUM_SKIP_UNSUPPORTED_KEYS=yes");
         server.set("KVORUM_SKIP_UNSUPPORTED_KEYS", "yes");

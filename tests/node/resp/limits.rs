@@ -96,16 +96,15 @@ fn one_command_deletes_many_keys() {
     }
 }
 
-/// Goal: a client that sends a whole oversized request before it reads gets an error with the limit, and no reset.
+/// Goal: a client that sends a request which Redis would not read either, before it reads, gets an error with the limit, and no reset.
 #[test]
 fn an_oversized_request_gets_its_error() {
     let (_directory, mut node) = alone(&[]);
     let address = node.redis_address();
     let bulk = |bytes: usize| format!("${bytes}\r\n{}\r\n", "x".repeat(bytes));
     for (request, limit) in [
-        (format!("*300001\r\n$3\r\nDEL\r\n{}", bulk(44).repeat(300_000)), "262144 arguments"),
-        (format!("*2\r\n$4\r\nECHO\r\n{}", bulk(33 << 20)), "33554432 bytes"),
-        (format!("*4\r\n$3\r\nDEL\r\n{}", bulk(30 << 20).repeat(3)), "67108864 bytes"),
+        (format!("*2147483648\r\n$3\r\nDEL\r\n{}", bulk(44).repeat(300_000)), "1048576 arguments"),
+        (format!("*2\r\n$4\r\nECHO\r\n$536870913\r\n{}", "x".repeat(33 << 20)), "134217728 bytes"),
         ("x".repeat(16 << 20), "65536 bytes"),
     ] {
         let mut stream = connect(address);

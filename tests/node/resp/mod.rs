@@ -14,6 +14,7 @@ mod golden;
 mod invalid_keys;
 mod large;
 mod limits;
+mod long_values;
 mod operators;
 mod page;
 mod policies;

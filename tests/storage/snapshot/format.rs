@@ -191,6 +191,25 @@ fn empty_and_extreme_stores_come_back() {
     assert!(summary.content_bytes > summary.bytes, "8 MiB of zeros compress");
 }
 
+/// Goal: strings around the size of the largest block load whole, and no block grows with them.
+#[test]
+fn a_long_value_is_written_in_pieces() {
+    let disk = Faulty::new();
+    let folder = open(&disk);
+    let mut store = Store::new();
+    let settings = Settings { max_value_bytes: 100 << 20, ..Settings::default() };
+    apply(&mut store, 5, Command::Initialize { hash_seed: 1, settings });
+    apply(&mut store, 5, Command::Raise(kvorum::model::Level(8)));
+    for (name, bytes) in [("whole", (16 << 20) + 5), ("short", 9), ("pieces", (17 << 20) + 5), ("after", 9)] {
+        apply(&mut store, 5, set(name, noise(1_009, 3).repeat(bytes / 1_009 + 1)));
+    }
+    let expected = contents(&store);
+    let built = take(&RwLock::new(store), &folder, 1).unwrap();
+    assert_loads(&folder, 1, &expected);
+    let summary = verify(&disk, &built.path).unwrap();
+    assert_eq!((summary.blocks, summary.walked), (1 + 1 + 17 * 16 + 1, 4));
+}
+
 /// Goal: names hold the whole position and stand in the order of the log; files of other names are left
 /// alone.
 #[test]

@@ -6,12 +6,16 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 
 use super::parked::Parked;
+use crate::model::limits::MAX_VALUE_BYTES;
 use crate::model::{Cause, Timestamp};
 use crate::sizing::MAX_FEED_BYTES;
 use crate::store::Events;
 
 /// Memory of an entry beside its events: the place in the ring, and the headers of its allocations.
 const ENTRY_OVERHEAD_BYTES: usize = 128;
+
+/// The ring grows by a long message for this time. Its readers would otherwise lose it, and all events before it.
+const LONG_MESSAGE_MS: u64 = 1_000;
 
 /// The feed does not have the events after a position.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,6 +36,9 @@ pub(super) struct Ring {
     max_bytes: u64,
     /// The size of the ring until it has its first reader.
     max_unread_bytes: Option<u64>,
+    /// The size of the last entry with a long message, and the time until which the ring has room for it.
+    long_bytes: u64,
+    long_until: Timestamp,
 }
 
 impl Ring {
@@ -60,6 +67,8 @@ impl Feed {
             bytes: 0,
             max_bytes: MAX_FEED_BYTES,
             max_unread_bytes: Some(MAX_FEED_BYTES),
+            long_bytes: 0,
+            long_until: Timestamp(0),
         }))
     }
 
@@ -108,8 +117,14 @@ impl Feed {
             ring.parked.wake_all(index);
         }
         ring.parked.wake(events.headers().iter().map(|header| events.key(header)), index);
-        ring.bytes += cost(&events);
-        while ring.bytes > ring.max_unread_bytes.unwrap_or(ring.max_bytes)
+        let bytes = cost(&events);
+        ring.bytes += bytes;
+        if bytes > MAX_VALUE_BYTES && !events.messages().is_empty() {
+            ring.long_bytes = bytes;
+            ring.long_until = Timestamp(events.at.0 + LONG_MESSAGE_MS);
+        }
+        let long_bytes = if events.at < ring.long_until { ring.long_bytes } else { 0 };
+        while ring.bytes > ring.max_unread_bytes.unwrap_or(ring.max_bytes).saturating_add(long_bytes)
             && let Some((oldest, events)) = ring.entries.pop_front()
         {
             ring.bytes -= cost(&events);

@@ -20,7 +20,7 @@ const TOGETHER: u32 = HashSlot::COUNT as u32 + 1;
 pub(crate) struct BatchMessage {
     /// All words, one after the other.
     #[prost(bytes = "bytes", tag = "1")]
-    words: Bytes,
+    pub(crate) words: Bytes,
     #[prost(uint32, repeated, tag = "2")]
     word_lengths: Vec<u32>,
     /// For each command, the number of its words.

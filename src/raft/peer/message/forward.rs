@@ -8,6 +8,7 @@ use bytes::Bytes;
 use super::batch::{BatchMessage, RepliesMessage};
 use super::query::{DESCRIBE, GET, MANY, QueryMessage, SCAN};
 use super::tags::TagsMessage;
+use crate::model::limits::MAX_VALUE_BYTES;
 use crate::model::{
     Accounted, Answer, Denial, FailedCheck, Found, Item, Key, Outcome, Page, Slot, Timestamp, Version,
 };
@@ -384,6 +385,14 @@ pub(crate) fn frames(transaction: u32, result: Result<Reply, WriteError>) -> Vec
         frame.last = true;
     }
     frames
+}
+
+/// As [`frames`], but a value that exceeds a message makes the outcome unknown. The member that has forwarded the
+/// transaction then takes the result from its own store, by the tag.
+pub(crate) fn bounded_frames(transaction: u32, result: Result<Reply, WriteError>) -> Vec<Forwarded> {
+    let is_long = |answer: &Answer| matches!(answer, Answer::Value(Some(found)) if found.value.len() as u64 > MAX_VALUE_BYTES);
+    let has_long = result.as_ref().is_ok_and(|reply| reply.answers.iter().any(is_long));
+    frames(transaction, if has_long { Err(WriteError::UnknownOutcome) } else { result })
 }
 
 /// Groups frames into messages of limited length. The flag marks the last message; it is set only if

@@ -194,6 +194,9 @@ pub(crate) struct Report {
     /// The highest limit of the store that suits its container; missing without a container.
     #[prost(uint64, optional, tag = "17")]
     pub(crate) advised_bytes: Option<u64>,
+    /// The memory that it can spare for a write; missing without a container.
+    #[prost(uint64, optional, tag = "18")]
+    pub(crate) spare_bytes: Option<u64>,
 }
 
 /// The hash of a member's state after an entry.
@@ -413,6 +416,21 @@ pub(crate) struct StreamedRequest {
     /// A request of another shard. It reaches neither raft nor cluster time.
     #[prost(bytes = "bytes", optional, tag = "4")]
     pub(crate) shard: Option<Bytes>,
+    /// Set in each message of a request that needs several. From level 8 on.
+    #[prost(message, optional, tag = "5")]
+    pub(crate) piece: Option<Box<Piece>>,
+}
+
+/// The next bytes of the long field of a request.
+#[derive(Clone, PartialEq, prost::Message)]
+pub(crate) struct Piece {
+    #[prost(uint64, tag = "1")]
+    pub(crate) total_bytes: u64,
+    /// The receiver rejects a request whose pieces take longer.
+    #[prost(uint64, tag = "2")]
+    pub(crate) timeout_ms: u64,
+    #[prost(bytes = "bytes", tag = "3")]
+    pub(crate) bytes: Bytes,
 }
 
 /// A part of the answer to the request with this number.

@@ -146,7 +146,7 @@ fn no_outdated_value_stays() {
     succeed(
         &mut real.link,
         &[
-            "SETRANGE next 20000000 x",
+            "SETRANGE next 105000000 x",
             "RENAME next catalog",
             "DEL lock ",
             "XADD s 1 a 1",
@@ -155,7 +155,7 @@ fn no_outdated_value_stays() {
         ],
     );
     let output = follower.interrupt(1);
-    assert!(reason(output.lines().last().unwrap(), "catalog").contains("20000001 bytes"));
+    assert!(reason(output.lines().last().unwrap(), "catalog").contains("105000001 bytes"));
     Link::to_node(&mut node).check(&[("EXISTS catalog lock", "0"), ("XLEN t", "2")]);
 }
 

@@ -195,7 +195,7 @@ fn damage_and_conflicts_are_reported() {
     let Some(mut real) = Real::start(REDIS_7, &[]) else { return };
     let (mut node, _directory) = node();
     let mut ours = Link::to_node(&mut node);
-    succeed(&mut real.link, &["MSET a 1 b hello", "RPUSH list x", "SETRANGE huge 20000000 x", "SAVE"]);
+    succeed(&mut real.link, &["MSET a 1 b hello", "RPUSH list x", "SETRANGE huge 105000000 x", "SAVE"]);
     let file = read(real.workspace.path("dump.rdb")).unwrap();
     let mut flipped = file.clone();
     flipped[file.windows(5).position(|word| word == b"hello").unwrap()] ^= 1;
@@ -213,7 +213,7 @@ fn damage_and_conflicts_are_reported() {
     gzip.write_all(&file).and_then(|()| gzip.finish()).unwrap();
     ours.calls(&["SET a 2", "RPUSH list y"]);
     let report = real.import("dump.gz --json", &mut node, 1);
-    assert!(reason(&report, "huge").contains("20000001 bytes"));
+    assert!(reason(&report, "huge").contains("105000001 bytes"));
     assert!(["a", "list"].iter().all(|key| reason(&report, key).contains("--overwrite")));
     ours.check(&[("MGET a b", "[2 hello]"), ("LRANGE list 0 -1", "[y]")]);
 

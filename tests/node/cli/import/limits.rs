@@ -17,7 +17,7 @@ fn omissions_are_listed() {
         &format!("MSET fits 1 {long_key} 1  1 value {value}"),
         &format!("RPUSH list a {value}"),
         &format!("RPUSH large {} {value}", words(2_000, |n| format!("{n:040}"))),
-        "SETRANGE huge 40000000 x",
+        "SETRANGE huge 105000000 x",
         "SELECT 16",
         "SET far 1",
     ]);
@@ -31,7 +31,7 @@ fn omissions_are_listed() {
         ("value", "max_value_bytes"),
         ("list", "max_value_bytes"),
         ("large", "max_value_bytes"),
-        ("huge", "40000001 bytes"),
+        ("huge", "105000001 bytes"),
     ] {
         assert!(reason(&report, key).contains(expected), "{}", reason(&report, key));
     }

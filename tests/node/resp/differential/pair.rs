@@ -92,7 +92,7 @@ impl Pair {
             let theirs = rest.split_off(..scripts[at].len()).expect("a reply for each command");
             let replies: Vec<_> = theirs.iter().map(|outcome| &outcome.reply).collect();
             if ours.was_queued != theirs[0].was_queued
-                || !Rule::of(command).accepts(command, &ours.reply, &replies)
+                || !Rule::of(command).accepts(command, &without_advice(&ours.reply), &replies)
             {
                 return Err(Difference::new(&commands[..=at], &ours.reply, &replies));
             }
@@ -177,6 +177,18 @@ impl Difference {
 }
 
 /// Commands, a line each.
+/// Kvorum's error for a long value has the text of Redis, and then names the command that raises the limit.
+fn without_advice(reply: &Reply) -> Reply {
+    const ADVICE: &str = "; `kvorum cluster settings --max-value-bytes` raises it up to 100 MiB";
+    match reply {
+        Reply::Aggregate(kind, items) => Reply::Aggregate(*kind, items.iter().map(without_advice).collect()),
+        Reply::Scalar(kind, bytes) => match str::from_utf8(bytes) {
+            Ok(text) => Reply::Scalar(*kind, text.replace(ADVICE, "").into()),
+            Err(_) => reply.clone(),
+        },
+    }
+}
+
 pub(super) fn history(commands: &[Words]) -> String {
     commands.iter().map(|command| shown(command) + "\n").collect()
 }
