@@ -125,8 +125,10 @@ impl Deployment {
         self
     }
 
-    /// The stats of the owner.
+    /// The stats of the owner, with each acknowledged write.
     pub(crate) fn owner_stats(&self) -> Value {
+        // A follower may apply a write and reply before the leader has applied it. A read waits for that; stats do not.
+        assert_eq!(self.owner().get("/v1/kv/never-written").status, 404);
         self.owner().get("/v1/stats").json()
     }
 }
