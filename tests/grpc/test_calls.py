@@ -243,7 +243,10 @@ def test_size_limits(kv):
     assert [result.get.value for result in batch(kv, *[pb.Step(get=pb.GetRequest(key=key))] * 2)] == [value] * 2
     with fails("INVALID_ARGUMENT", "key-too-large"):
         get(kv, key + b"k")
-    for longer in (value + b"v", value * 2):
+    longest = b"v" * (16 * MIB - 65_536)
+    put(kv, key, longest)
+    assert get(kv, key).value == longest
+    for longer in (longest + b"v", value * 2):
         with fails("RESOURCE_EXHAUSTED", "value-too-large", applied="no"):
             put(kv, key, longer)
     with fails("RESOURCE_EXHAUSTED", "body-too-large"):
