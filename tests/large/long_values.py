@@ -97,14 +97,20 @@ def compare(nodes, valkey):
 
 def write_and_read(port, key, bytes_):
     """Returns how often each reply has come within the time of a loop."""
-    client, value, replies = Client(port), random.randbytes(bytes_), collections.Counter()
+    client, noise, replies = Client(port), random.randbytes(bytes_ - 8), collections.Counter()
+    stored = client.call("GET", key)
     end = time.monotonic() + LOOP_S
     while time.monotonic() < end:
-        for command in (["SET", key, value], ["GET", key]):
-            reply = client.call(*command)
-            if isinstance(reply, bytes) and reply not in (b"OK", value):
-                raise Failure("a value has changed")
-            replies[reply.text.split()[0] if isinstance(reply, Error) else command[0]] += 1
+        value = random.randbytes(8) + noise
+        written = client.call("SET", key, value)
+        if not isinstance(written, Error):
+            stored = value
+        read = client.call("GET", key)
+        # The cache may have evicted the key.
+        if isinstance(read, bytes) and read != stored:
+            raise Failure(f"{key} does not hold its last acknowledged value")
+        for name, reply in (("SET", written), ("GET", read)):
+            replies[reply.text.split()[0] if isinstance(reply, Error) else name] += 1
     return replies
 
 
