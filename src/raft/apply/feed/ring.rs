@@ -4,9 +4,9 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
+use tokio::time::{Duration, Instant};
 
 use super::parked::Parked;
-use crate::model::limits::MAX_VALUE_BYTES;
 use crate::model::{Cause, Timestamp};
 use crate::sizing::MAX_FEED_BYTES;
 use crate::store::Events;
@@ -15,7 +15,9 @@ use crate::store::Events;
 const ENTRY_OVERHEAD_BYTES: usize = 128;
 
 /// The ring grows by a long message for this time. Its readers would otherwise lose it, and all events before it.
-const LONG_MESSAGE_MS: u64 = 1_000;
+///
+/// The time counts from the apply on this node. The entry's own time is from before its staging.
+pub(super) const LONG_MESSAGE_TIME: Duration = Duration::from_secs(5);
 
 /// The feed does not have the events after a position.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,12 +38,27 @@ pub(super) struct Ring {
     max_bytes: u64,
     /// The size of the ring until it has its first reader.
     max_unread_bytes: Option<u64>,
-    /// The size of the last entry with a long message, and the time until which the ring has room for it.
-    long_bytes: u64,
-    long_until: Timestamp,
+    extension: Option<Extension>,
+}
+
+/// Further space for one entry whose messages would take over half of the ring.
+struct Extension {
+    bytes: u64,
+    until: Instant,
 }
 
 impl Ring {
+    /// The size that the ring may have with these new events.
+    fn limit_with(&mut self, events: &Events) -> u64 {
+        self.extension.take_if(|extension| extension.until <= Instant::now());
+        let mut bytes = self.extension.as_ref().map_or(0, |extension| extension.bytes);
+        if !events.messages().is_empty() && cost(events) > self.max_bytes / 2 {
+            bytes = bytes.max(cost(events));
+            self.extension = Some(Extension { bytes, until: Instant::now() + LONG_MESSAGE_TIME });
+        }
+        self.max_unread_bytes.unwrap_or(self.max_bytes).saturating_add(bytes)
+    }
+
     /// Moves `index` to the next entry with events and returns them, or else to the end.
     pub(super) fn seek(&mut self, index: &mut u64) -> Result<Option<Arc<Events>>, Compacted> {
         self.max_unread_bytes = None;
@@ -67,8 +84,7 @@ impl Feed {
             bytes: 0,
             max_bytes: MAX_FEED_BYTES,
             max_unread_bytes: Some(MAX_FEED_BYTES),
-            long_bytes: 0,
-            long_until: Timestamp(0),
+            extension: None,
         }))
     }
 
@@ -117,14 +133,9 @@ impl Feed {
             ring.parked.wake_all(index);
         }
         ring.parked.wake(events.headers().iter().map(|header| events.key(header)), index);
-        let bytes = cost(&events);
-        ring.bytes += bytes;
-        if bytes > MAX_VALUE_BYTES && !events.messages().is_empty() {
-            ring.long_bytes = bytes;
-            ring.long_until = Timestamp(events.at.0 + LONG_MESSAGE_MS);
-        }
-        let long_bytes = if events.at < ring.long_until { ring.long_bytes } else { 0 };
-        while ring.bytes > ring.max_unread_bytes.unwrap_or(ring.max_bytes).saturating_add(long_bytes)
+        ring.bytes += cost(&events);
+        let max_bytes = ring.limit_with(&events);
+        while ring.bytes > max_bytes
             && let Some((oldest, events)) = ring.entries.pop_front()
         {
             ring.bytes -= cost(&events);

@@ -8,9 +8,12 @@ use proptest::prelude::*;
 use tokio::sync::oneshot;
 
 use super::parked::Parked;
+use super::ring::LONG_MESSAGE_TIME;
 use super::*;
-use crate::model::{Command, Condition, Expiry, Key, Position, Transaction};
-use crate::store::{Effects, Store};
+use crate::model::{
+    Command, Condition, Expiry, Key, Message, Mutation, Position, Round, Signal, Timestamp, Transaction,
+};
+use crate::store::{Effects, Prebuilt, Store};
 
 /// A feed of 4 KiB.
 fn feed() -> Arc<Feed> {
@@ -30,6 +33,19 @@ fn write(feed: &Feed, keys: &[&'static str]) {
         store.transact(&Transaction::single(set), &[], &mut effects);
     }
     feed.push(feed.end(), effects.events().take());
+}
+
+/// Applies one entry of the time `at` that publishes a message of this size.
+fn publish(feed: &Feed, at: Timestamp, bytes: usize) {
+    let mut store = Store::new();
+    let mut effects = Effects::new();
+    effects.events();
+    let message = Message { is_sharded: false, channel: "news".into(), payload: vec![0; bytes].into() };
+    let round = Round { base: store.base(), mutations: vec![Mutation::Signal(Signal::Publish(message))] };
+    assert!(store.apply_round((at, &[]), &round, Prebuilt::default(), &mut effects));
+    let mut events = effects.events().take().expect("it has a message");
+    events.at = at;
+    feed.push(feed.end(), Some(events));
 }
 
 fn reader(feed: &Arc<Feed>, prefix: &'static str, index: u64, ordinal: usize) -> FeedReader {
@@ -75,6 +91,25 @@ fn only_a_reader_that_missed_events_is_compacted() {
     let floor = feed.0.lock().floor;
     assert_eq!(read(&mut reader(&feed, "", floor, 0)).map(|keys| keys.len() as u64), Ok(102 - floor));
     assert_eq!(read(&mut reader(&feed, "", floor - 1, 0)), Err(Compacted));
+}
+
+/// Goal: a reader gets a long message and the events around it, however long its staging took.
+#[tokio::test(start_paused = true)]
+async fn a_long_message_waits_for_its_readers() {
+    for bytes in [3_500, 64 << 10] {
+        let feed = feed();
+        write(&feed, &["a"]);
+        publish(&feed, Timestamp(1), bytes);
+        publish(&feed, Timestamp(60_000), 1);
+        write(&feed, &["b"]);
+        assert_eq!(read(&mut reader(&feed, "", 1, 0)).as_deref(), Ok("ab"), "{bytes}");
+
+        (0..10).for_each(|_| publish(&feed, Timestamp(60_000), bytes));
+        assert!(feed.bytes() <= (5 << 10) + bytes as u64, "the ring grows by only one message");
+        tokio::time::advance(LONG_MESSAGE_TIME).await;
+        write(&feed, &["c"]);
+        assert!(feed.bytes() <= 4 << 10);
+    }
 }
 
 /// Goal: an idle reader's position follows the log, so that it can resume on another node.
