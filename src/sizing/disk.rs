@@ -22,6 +22,10 @@ pub(crate) const MAX_EVERY_ENTRIES: u64 = 1_000_000;
 const MIN_SEGMENT_BYTES: u64 = 2 * MIB;
 const MIN_EVERY_ENTRIES: u64 = 1 << 15;
 
+/// A new segment takes several syncs, first at the leader and then at its followers. On slow disks, shorter segments
+/// would end before the next one is ready.
+const MIN_MEMBER_SEGMENT_BYTES: u64 = 16 * MIB;
+
 /// The memory of an entry in the index of the log.
 const INDEX_ENTRY_BYTES: u64 = 32;
 const MAX_UNDO_INDEX_BYTES: u64 = 1 << 30;
@@ -149,7 +153,11 @@ impl Sizing {
     }
 
     fn segment_bytes(&self, wanted_bytes: u64) -> u64 {
-        let bytes = wanted_bytes.min(self.log_share() / 4).clamp(MIN_SEGMENT_BYTES, MAX_SEGMENT_BYTES);
+        let least_bytes = if self.has_peers && !self.is_on_tmpfs { MIN_MEMBER_SEGMENT_BYTES } else { 0 };
+        let bytes = wanted_bytes
+            .max(least_bytes)
+            .min(self.log_share() / 4)
+            .clamp(MIN_SEGMENT_BYTES, MAX_SEGMENT_BYTES);
         self.configured.segment_bytes.unwrap_or(1 << bytes.ilog2())
     }
 

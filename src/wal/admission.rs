@@ -100,6 +100,11 @@ pub(super) fn admit(
         || (!is_lacking && admitted == 0 && is_large() && is_free(bytes + 2 * usual));
     if is_granted {
         shared.admitted_bytes.fetch_add(bytes, Ordering::AcqRel);
+        // The next segment needs up to three more syncs, for which no append should wait.
+        if spare.is_none() && !fits(tail, u64::from(last.segment.head.length) / 2) {
+            drop(inner);
+            spares.hurry();
+        }
         return Admission::Granted(Grant { admitted: Arc::clone(&shared.admitted_bytes), bytes });
     }
     if is_lacking || admitted == 0 && is_large() {

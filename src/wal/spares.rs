@@ -6,7 +6,7 @@
 //! Otherwise one free segment would bring back all writers for a moment, again and again.
 //!
 //! A new segment is filled with zeros, with a pause after each piece, so that the log's own writes are not
-//! delayed. Once the log waits for the segment, it gets it as it is. So does a log that writes faster than that.
+//! delayed. The filling ends once half of the present segment is taken, and is skipped if the log writes faster than that.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -87,7 +87,7 @@ struct State {
     wanted: Option<Plan>,
     /// The time since the last request.
     requested: Option<Stopwatch>,
-    /// The log waits for the wanted segment.
+    /// The log soon needs the wanted segment.
     is_urgent: bool,
     ready: Option<Arc<Segment>>,
     /// The error of the last attempt to create a segment; `None` if it succeeded.
@@ -139,7 +139,7 @@ impl Spares {
         self.state.lock().has(plan)
     }
 
-    /// Ends the filling of the wanted segment, because the log waits for it.
+    /// Ends the filling of the wanted segment, because the log soon needs it.
     pub(super) fn hurry(&self) {
         let mut state = self.state.lock();
         if state.wanted.is_some() && !state.is_urgent {

@@ -209,3 +209,26 @@ fn the_operator_learns_which_disk_is_slow() {
     let page = String::from_utf8(nodes[other].get("/cluster").body).unwrap();
     assert_eq!(page.matches("slow disk: a sync takes").count(), 1, "{page}");
 }
+
+/// Goal: at the limit of `guarantees.md`, large writes go on through the ends of several segments.
+#[test]
+#[ignore = "writes to slow disks for half a minute: `.ci/run faults` runs it"]
+fn large_writes_outlast_the_segments_of_slow_disks() {
+    // The default of a member, which the harness overrides.
+    let Slow { places: _places, disks, nodes } =
+        start_on(Cluster::of(3, 3).with("wal.segment_bytes", "16MiB"));
+    disks.iter().for_each(|disk| disk.take(Duration::from_millis(500)));
+    std::thread::scope(|scope| {
+        for client in 0..12 {
+            let mut connection = nodes[client % 3].connect();
+            scope.spawn(move || {
+                for round in 0..24 {
+                    let response =
+                        connection.send("PUT", &format!("/v1/kv/{client}"), &[], &vec![round; 200_000]);
+                    assert!(response.status < 300, "{response:?}");
+                }
+            });
+        }
+    });
+    assert!(nodes[0].metric("kvorum_wal_segments") >= 4.0);
+}

@@ -130,3 +130,13 @@ fn config_show_has_the_sizes() {
         assert!(shown.contains(line), "no {line} in {shown}");
     }
 }
+
+/// Goal: a member with little data does not begin a segment after every few writes, which slow disks cannot afford.
+#[test]
+fn a_member_has_long_segments() {
+    // A data directory on a tmpfs would keep the short ones.
+    let settings = ["store.max_bytes=16MiB", "peer.listen=127.0.0.1:7000", "data.dir=."];
+    let mut command = crate::harness::program(&["config", "show"]);
+    let shown = command.args(settings.iter().flat_map(|setting| ["--set", setting])).output().unwrap();
+    assert!(String::from_utf8_lossy(&shown.stdout).contains("segment_bytes = \"16MiB\""), "{shown:?}");
+}

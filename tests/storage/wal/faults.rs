@@ -176,6 +176,18 @@ fn what_is_admitted_never_exceeds_what_is_left() {
     }
 }
 
+/// Goal: a slow disk stops filling the next segment with zeros while the present one still has space.
+#[test]
+fn the_next_segment_is_ready_before_an_append_waits_for_it() {
+    let disk = Faulty::new();
+    disk.slow_down(Duration::from_millis(200));
+    let wal = open(&disk, Config { segment_bytes: 32 << 20, ..roomy() }).unwrap();
+    assert!(matches!(wal.admit(17 << 20, Urgency::Ordinary), Admission::Granted(_)));
+    wait_for_spare(&disk, 2);
+    let writes = disk.trace().iter().filter(|(operation, _)| *operation == Operation::Write).count();
+    assert!(writes < 32, "{writes} writes have filled the whole segment");
+}
+
 /// Goal: a refused roll does not delay a vote that fits.
 #[test]
 fn a_roll_on_a_full_disk_is_refused_in_its_turn_and_holds_nothing_up() {
