@@ -196,6 +196,7 @@ pub(crate) const HOMES: &[Home] = &[
     Home { name: "sha1", places: &["model/"] },
     Home { name: "sha2", places: &["auth/", "http/"] },
     Home { name: "siphasher", places: &["import/", "store/"] },
+    Home { name: "slab", places: &["raft/"] },
     Home { name: "sled", places: &["history/"] },
     Home { name: "strsim", places: &["config/"] },
     Home { name: "subtle", places: &["auth/"] },

@@ -1,6 +1,7 @@
 //! openraft's type parameters, and the encoding of raft entries for the log and for peers.
 
 pub(crate) mod entry_codec;
+mod mpsc;
 mod role_changes;
 mod runtime;
 pub(crate) mod type_config;

@@ -1,4 +1,4 @@
-//! [`Runtime`]: tokio as openraft uses it, with a cheaper [watch channel](super::watch).
+//! [`Runtime`]: tokio as openraft uses it, with cheaper [watch](super::watch) and [bounded](super::mpsc) channels.
 
 use std::time::Duration;
 
@@ -9,6 +9,7 @@ use tokio::task::{JoinError, JoinHandle};
 use tokio::time::error::Elapsed;
 use tokio::time::{Sleep, Timeout};
 
+use super::mpsc::Mpsc;
 use super::watch::Watch;
 use crate::boxed::boxed;
 
@@ -23,7 +24,7 @@ impl AsyncRuntime for Runtime {
     type TimeoutError = Elapsed;
     type Timeout<R, T: Future<Output = R> + OptionalSend> = Timeout<T>;
     type ThreadLocalRng = <TokioRuntime as AsyncRuntime>::ThreadLocalRng;
-    type Mpsc = <TokioRuntime as AsyncRuntime>::Mpsc;
+    type Mpsc = Mpsc;
     type Watch = Watch;
     type Oneshot = <TokioRuntime as AsyncRuntime>::Oneshot;
     type Mutex<T: OptionalSend + 'static> = <TokioRuntime as AsyncRuntime>::Mutex<T>;
@@ -94,6 +95,18 @@ mod tests {
         Suite::test_watch_subscribe().await;
         Suite::test_watch_send_if_different().await;
         Suite::test_watch_send_if_greater().await;
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn the_bounded_channel_passes_the_tests_of_openraft() {
+        Suite::test_mpsc_recv_empty().await;
+        Suite::test_mpsc_recv_channel_closed().await;
+        Suite::test_mpsc_weak_sender_wont_prevent_channel_close().await;
+        Suite::test_mpsc_weak_sender_upgrade().await;
+        Suite::test_mpsc_send().await;
+        Suite::test_mpsc_send_to_closed_channel().await;
+        Suite::test_mpsc_buffer_size_range().await;
+        Suite::test_mpsc_backpressure().await;
     }
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -2,16 +2,21 @@
 //!
 //! openraft sends about a dozen values for each entry, and most of them have no listener. Each send on tokio's channel locks
 //! eight lists of waiters.
+//!
+//! openraft also begins and cancels dozens of waits for each entry. So a receiver stays registered until the next value, and
+//! a cancelled wait may wake its task once.
 
+use std::future::poll_fn;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::{Relaxed, SeqCst};
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize};
+use std::task::{Context, Poll, Waker, ready};
 
 use openraft::async_runtime::watch::{self, RecvError, SendError, WatchReceiver, WatchSender};
 use openraft::{OptionalSend, OptionalSync};
-use parking_lot::{RwLock, RwLockReadGuard};
-use tokio::sync::Notify;
-use tokio::task::coop::consume_budget;
+use parking_lot::{Mutex, RwLock, RwLockReadGuard};
+use slab::Slab;
+use tokio::task::coop::poll_proceed;
 
 pub(crate) struct Watch;
 
@@ -20,6 +25,7 @@ pub(crate) struct Sender<T>(Arc<Shared<T>>);
 pub(crate) struct Receiver<T> {
     shared: Arc<Shared<T>>,
     seen: u64,
+    ticket: Option<Ticket>,
 }
 
 struct Shared<T> {
@@ -35,24 +41,80 @@ struct State {
     receivers: AtomicUsize,
     /// A receiver sets this before it checks the version, and a sender checks it after changing the version.
     has_waiters: AtomicBool,
-    changed: Notify,
+    waiters: Mutex<Waiters>,
+}
+
+#[derive(Default)]
+struct Waiters {
+    wakers: Slab<Waker>,
+    /// Grows whenever the wakers are taken, which voids all tickets.
+    generation: u64,
+}
+
+/// The place of a receiver among the [`Waiters`].
+#[derive(Clone, Copy)]
+struct Ticket {
+    key: usize,
+    generation: u64,
+}
+
+impl Waiters {
+    fn key_of(&self, ticket: Option<Ticket>) -> Option<usize> {
+        ticket.filter(|ticket| ticket.generation == self.generation).map(|ticket| ticket.key)
+    }
 }
 
 impl State {
-    /// Waits for another version than `seen`, and returns it.
-    async fn next_version(&self, seen: u64) -> Result<u64, RecvError> {
-        loop {
-            let changed = self.changed.notified();
-            self.has_waiters.store(true, SeqCst);
-            // In this order, so that the last value of the last sender is not missed.
-            let is_closed = self.senders.load(SeqCst) == 0;
-            let version = self.version.load(SeqCst);
-            if version != seen || is_closed {
-                consume_budget().await;
-                return if version == seen { Err(RecvError(())) } else { Ok(version) };
-            }
-            changed.await;
+    /// Ready with another version than `seen`, or once none can come.
+    fn version_after(&self, seen: u64) -> Poll<Result<u64, RecvError>> {
+        // In this order, so that the last value of the last sender is not missed.
+        let is_closed = self.senders.load(SeqCst) == 0;
+        match self.version.load(SeqCst) {
+            version if version != seen => Poll::Ready(Ok(version)),
+            _ if is_closed => Poll::Ready(Err(RecvError(()))),
+            _ => Poll::Pending,
         }
+    }
+
+    fn poll_changed(
+        &self,
+        seen: &mut u64,
+        ticket: &mut Option<Ticket>,
+        context: &mut Context<'_>,
+    ) -> Poll<Result<(), RecvError>> {
+        if self.version_after(*seen).is_pending() {
+            self.register(ticket, context.waker());
+        }
+        // A value may have come before the registration.
+        let version = ready!(self.version_after(*seen));
+        ready!(poll_proceed(context)).made_progress();
+        *seen = version?;
+        Poll::Ready(Ok(()))
+    }
+
+    fn register(&self, ticket: &mut Option<Ticket>, waker: &Waker) {
+        let mut waiters = self.waiters.lock();
+        if let Some(key) = waiters.key_of(*ticket) {
+            return waiters.wakers[key].clone_from(waker);
+        }
+        *ticket = Some(Ticket { key: waiters.wakers.insert(waker.clone()), generation: waiters.generation });
+        self.has_waiters.store(true, SeqCst);
+    }
+
+    fn unregister(&self, ticket: Option<Ticket>) {
+        let mut waiters = self.waiters.lock();
+        if let Some(key) = waiters.key_of(ticket) {
+            waiters.wakers.remove(key);
+        }
+    }
+
+    fn wake_all(&self) {
+        let mut waiters = self.waiters.lock();
+        self.has_waiters.store(false, SeqCst);
+        waiters.generation += 1;
+        let wakers = std::mem::take(&mut waiters.wakers);
+        drop(waiters);
+        wakers.into_iter().for_each(|(_, waker)| waker.wake());
     }
 }
 
@@ -96,8 +158,7 @@ impl<T: OptionalSend + OptionalSync> WatchSender<Watch, T> for Sender<T> {
         state.version.fetch_add(1, SeqCst);
         drop(value);
         if state.has_waiters.load(SeqCst) {
-            state.has_waiters.store(false, SeqCst);
-            state.changed.notify_waiters();
+            state.wake_all();
         }
         true
     }
@@ -120,7 +181,7 @@ impl<T> Clone for Sender<T> {
 impl<T> Drop for Sender<T> {
     fn drop(&mut self) {
         if self.0.state.senders.fetch_sub(1, SeqCst) == 1 {
-            self.0.state.changed.notify_waiters();
+            self.0.state.wake_all();
         }
     }
 }
@@ -128,14 +189,13 @@ impl<T> Drop for Sender<T> {
 impl<T> Receiver<T> {
     fn new(shared: &Arc<Shared<T>>, seen: u64) -> Receiver<T> {
         shared.state.receivers.fetch_add(1, Relaxed);
-        Receiver { shared: Arc::clone(shared), seen }
+        Receiver { shared: Arc::clone(shared), seen, ticket: None }
     }
 }
 
 impl<T: OptionalSend + OptionalSync> WatchReceiver<Watch, T> for Receiver<T> {
-    async fn changed(&mut self) -> Result<(), RecvError> {
-        self.seen = self.shared.state.next_version(self.seen).await?;
-        Ok(())
+    fn changed(&mut self) -> impl Future<Output = Result<(), RecvError>> + Send {
+        poll_fn(|context| self.shared.state.poll_changed(&mut self.seen, &mut self.ticket, context))
     }
 
     fn borrow_watched(&self) -> RwLockReadGuard<'_, T> {
@@ -158,5 +218,34 @@ impl<T> Clone for Receiver<T> {
 impl<T> Drop for Receiver<T> {
     fn drop(&mut self) {
         self.shared.state.receivers.fetch_sub(1, Relaxed);
+        if self.ticket.is_some() {
+            self.shared.state.unregister(self.ticket);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures_util::FutureExt;
+    use openraft::async_runtime::Watch as _;
+    use tokio::time::{Duration, timeout};
+
+    use super::*;
+
+    /// Goal: a receiver that ends frees its place, but not one that another receiver has taken since.
+    #[tokio::test(start_paused = true)]
+    async fn a_dropped_receiver_removes_only_its_own_waker() {
+        let (sender, mut old) = Watch::channel(0);
+        assert!(old.changed().now_or_never().is_none());
+        sender.send(1).unwrap();
+        let mut new = sender.subscribe();
+        assert!(new.changed().now_or_never().is_none());
+        let mut waiting = tokio::spawn(async move { new.changed().await });
+        assert!(timeout(Duration::from_secs(1), &mut waiting).await.is_err());
+        drop(old);
+        assert!((0..100).all(|_| sender.subscribe().changed().now_or_never().is_none()));
+        assert_eq!(sender.0.state.waiters.lock().wakers.len(), 1);
+        sender.send(2).unwrap();
+        timeout(Duration::from_secs(1), waiting).await.unwrap().unwrap().unwrap();
     }
 }
