@@ -81,6 +81,7 @@ pub(crate) struct Figures {
     pub(crate) sent_bytes: AtomicU64,
     /// The rates of calls, of received bytes and of sent bytes.
     paces: [Pace; 3],
+    started: Instant,
     /// The same counts for metrics. They are never reset.
     pub(crate) traffic: Arc<Traffic>,
 }
@@ -93,7 +94,6 @@ impl Figures {
         let (errors, baseline, connections, turned_away, received_bytes, sent_bytes) = Default::default();
         let traffic = gate.count_traffic("resp", &names);
         let now = Instant::now();
-        let paces = std::array::from_fn(|_| Pace::new(now));
         Figures {
             commands,
             errors,
@@ -102,7 +102,8 @@ impl Figures {
             turned_away,
             received_bytes,
             sent_bytes,
-            paces,
+            paces: Default::default(),
+            started: now,
             traffic,
         }
     }
@@ -183,10 +184,11 @@ impl Figures {
 
     fn rates_at(&self, now: Instant) -> [u64; 3] {
         let [calls, received, sent] = &self.paces;
+        let uptime = now.duration_since(self.started);
         [
-            calls.mark(now, || self.calls()),
-            received.mark(now, || self.received_bytes.load(Relaxed)),
-            sent.mark(now, || self.sent_bytes.load(Relaxed)),
+            calls.mark(uptime, || self.calls()),
+            received.mark(uptime, || self.received_bytes.load(Relaxed)),
+            sent.mark(uptime, || self.sent_bytes.load(Relaxed)),
         ]
     }
 

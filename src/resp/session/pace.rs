@@ -1,14 +1,12 @@
 //! The present growth of a count a second, such as that of commands.
 
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
-
-use tokio::time::Instant;
+use std::time::Duration;
 
 /// Measures from the first command of one second to the first command of a later one. So there is no timer, and most
 /// commands only read a number.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Pace {
-    since: Instant,
     /// The second of the last measurement.
     second: AtomicU64,
     /// Commands until then.
@@ -17,14 +15,10 @@ pub(super) struct Pace {
 }
 
 impl Pace {
-    pub(super) fn new(since: Instant) -> Pace {
-        let (second, calls, rate) = Default::default();
-        Pace { since, second, calls, rate }
-    }
-
     /// The rate. Measures anew if a second has begun since the last time; `calls` then returns all commands so far.
-    pub(super) fn mark(&self, now: Instant, calls: impl FnOnce() -> u64) -> u64 {
-        let (second, before) = (now.duration_since(self.since).as_secs(), self.second.load(Relaxed));
+    pub(super) fn mark(&self, uptime: Duration, calls: impl FnOnce() -> u64) -> u64 {
+        let second = uptime.as_secs();
+        let before = self.second.load(Relaxed);
         // One of several callers measures.
         if second > before && self.second.compare_exchange(before, second, Relaxed, Relaxed).is_ok() {
             let calls = calls();
@@ -44,16 +38,13 @@ impl Pace {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
     use super::*;
 
     /// Goal: the rate is that of the last second, and falls while no command comes.
     #[test]
     fn the_rate_follows_the_commands() {
-        let start = Instant::now();
-        let pace = Pace::new(start);
-        let at = |millis, calls| pace.mark(start + Duration::from_millis(millis), || calls);
+        let pace = Pace::default();
+        let at = |millis, calls| pace.mark(Duration::from_millis(millis), || calls);
         assert_eq!(at(900, 500), 0, "the first second is not over");
         assert_eq!(at(1_100, 700), 700);
         assert_eq!(at(1_900, 999), 700, "it is measured once a second");
