@@ -144,6 +144,7 @@ fn requests_of_redis_clients_are_refused_or_read() {
 
 #[test]
 fn snapshots_are_refused_or_loaded() {
+    assert!(snapshot::check(include_bytes!("seeds/snapshot/pieces-sealed")), "a value in pieces loads");
     exercise("snapshot", 5_000, snapshot::check);
 }
 

@@ -84,7 +84,12 @@ fn works(mut store: Store) {
 /// second time.
 fn seal(file: &mut [u8]) {
     let Some(membership) = file.get(208..212).and_then(|bytes| bytes.try_into().ok()) else { return };
-    let body = 196 + u64::from(u32::from_le_bytes(membership));
+    let later_fields = match u16::from_le_bytes([file[10], file[11]]) {
+        ..2 => 0,
+        2 => 8,
+        3.. => 40,
+    };
+    let body = 196 + later_fields + u64::from(u32::from_le_bytes(membership));
     let header_end = 20 + body as usize;
     if header_end > file.len() {
         return;

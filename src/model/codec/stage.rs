@@ -126,6 +126,8 @@ impl Assembly {
 
 #[cfg(test)]
 mod tests {
+    use proptest::prelude::*;
+
     use super::*;
 
     fn parts(entry: &Bytes) -> Vec<Part> {
@@ -176,5 +178,25 @@ mod tests {
             assert!(assemble(other.into()) == entry);
         }
         assert!(assemble(entry.slice(..PART_BYTES)) == entry);
+    }
+
+    proptest! {
+        /// Goal: the leader and its followers join the same entries from any small parts, in any order.
+        #[test]
+        fn any_parts_give_the_same_entries_on_all_members(
+            expected in "[ab]{1,4}",
+            parts in prop::collection::vec((0..3_u8, 0..5_u8, "[ab]{0,2}"), 0..40),
+        ) {
+            let mut leader = Assembly::expecting(expected.into());
+            let mut follower = Assembly::default();
+            for (offset, total, bytes) in parts {
+                let encoded = [&[FORMAT_PART, 0x93, offset, total, 0xc4, bytes.len() as u8], bytes.as_bytes()].concat();
+                let decoded = decode_stage(&encoded.into());
+                prop_assert_eq!(decoded.is_ok(), offset + bytes.len() as u8 <= total);
+                if let Ok(Some(Stage::Part(part))) = decoded {
+                    prop_assert_eq!(leader.push(&part), follower.push(&part));
+                }
+            }
+        }
     }
 }
