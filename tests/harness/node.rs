@@ -20,6 +20,9 @@ pub const PATIENCE: Duration = Duration::from_secs(60);
 /// The program under test.
 pub const PROGRAM: &str = env!("CARGO_BIN_EXE_kvorum");
 
+/// A failed test prints this many lines of the log of each node.
+const SHOWN_LOG_LINES: usize = 12;
+
 /// A running node.
 pub struct Node {
     child: Child,
@@ -209,6 +212,13 @@ impl Drop for Node {
     fn drop(&mut self) {
         let _ = self.child.kill();
         let _ = self.child.wait();
+        if std::thread::panicking() {
+            println!("the end of the log of the node at {}:", self.address);
+            let lines = Vec::from_iter(self.said().lines());
+            for line in &lines[lines.len().saturating_sub(SHOWN_LOG_LINES)..] {
+                println!("  {line:.400}");
+            }
+        }
     }
 }
 
