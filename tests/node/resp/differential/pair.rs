@@ -176,7 +176,6 @@ impl Difference {
     }
 }
 
-/// Commands, a line each.
 /// Kvorum's error for a long value has the text of Redis, and then names the command that raises the limit.
 fn without_advice(reply: &Reply) -> Reply {
     const ADVICE: &str = "; `kvorum cluster settings --max-value-bytes` raises it up to 100 MiB";
@@ -189,6 +188,7 @@ fn without_advice(reply: &Reply) -> Reply {
     }
 }
 
+/// Commands, a line each.
 pub(super) fn history(commands: &[Words]) -> String {
     commands.iter().map(|command| shown(command) + "\n").collect()
 }
