@@ -6,7 +6,8 @@
 //! normal key displaces them: the next eviction would take that key itself.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::{Acquire, Relaxed, Release};
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -60,6 +61,8 @@ pub(crate) struct MemoryLimit {
     peer_capacity_bytes: AtomicU64,
     /// The least memory that one of them can spare for a write.
     peer_spare_bytes: AtomicU64,
+    /// The last term in which that has covered all voters that respond.
+    reported_term: AtomicU64,
     /// The long requests of other nodes.
     reserved_bytes: Arc<AtomicU64>,
 }
@@ -92,6 +95,7 @@ impl MemoryLimit {
             peers: Mutex::default(),
             peer_capacity_bytes: AtomicU64::new(u64::MAX),
             peer_spare_bytes: AtomicU64::new(u64::MAX),
+            reported_term: AtomicU64::default(),
             reserved_bytes: Arc::default(),
         };
         limit.resize(sizing.container_bytes);
@@ -252,6 +256,17 @@ impl MemoryLimit {
 
     pub(crate) fn set_peer_spare_bytes(&self, bytes: u64) {
         self.peer_spare_bytes.store(bytes, Relaxed);
+    }
+
+    pub(crate) fn note_reports(&self, term: u64) {
+        self.reported_term.store(term, Release);
+    }
+
+    /// Waits until the leader of `term` knows the memory of its voters, or `has_ended`.
+    pub(crate) async fn wait_for_reports(&self, term: u64, has_ended: impl Fn() -> bool) {
+        while self.reported_term.load(Acquire) != term && !has_ended() {
+            sleep(SPARE_INTERVAL).await;
+        }
     }
 
     /// The memory that every voter can spare, as far as this node knows.

@@ -1,6 +1,7 @@
 //! The memory of this node: its limit, and the defragmentation of its store. Neither is replicated.
 
-use std::time::Duration;
+use openraft::async_runtime::WatchReceiver;
+use tokio::time::{Duration, Instant};
 
 use super::group::Group;
 use super::handle::Node;
@@ -16,6 +17,28 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The pause between two steps, in which reads and writes have the store.
 const STEP_PAUSE: Duration = Duration::from_millis(1);
+
+/// A new leader waits this long for the first report of a voter, which may be dead.
+const FIRST_REPORT_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// The wait of a new leader for the memory of its voters. Only a leader gets their reports.
+#[derive(Default)]
+pub(super) struct FirstReports {
+    term: u64,
+    /// `None` once the wait has ended.
+    deadline: Option<Instant>,
+}
+
+impl FirstReports {
+    /// Whether the leader of `term` still waits.
+    fn are_awaited(&mut self, term: u64, have_all_come: impl FnOnce() -> bool) -> bool {
+        if self.term != term {
+            *self = FirstReports { term, deadline: Some(Instant::now() + FIRST_REPORT_TIMEOUT) };
+        }
+        self.deadline.take_if(|deadline| *deadline <= Instant::now() || have_all_come());
+        self.deadline.is_some()
+    }
+}
 
 /// The shortages that the log has named.
 #[derive(Default)]
@@ -122,19 +145,29 @@ impl Group {
         Some(others.map(|id| (id, estimate(id).unwrap_or(Estimate::UNBOUNDED))).collect())
     }
 
-    /// As leader: the least memory that another voter can spare for a write.
-    fn peer_spare_bytes(&self) -> Option<u64> {
-        self.batcher.term()?;
-        let membership = self.hard_state.membership()?;
-        let present =
-            membership.voter_ids().filter(|id| *id != self.leader.node && self.members.is_present(*id));
-        present.filter_map(|id| self.leader.roster.report(id)?.spare_bytes).min()
+    /// As leader: follows the least memory that another voter can spare for a write. Returns whether reports are awaited.
+    pub(super) fn follow_spare_memory(&self, first_reports: &mut FirstReports) -> bool {
+        let memory = &self.batcher.memory;
+        let metrics = self.raft.server_metrics().borrow_watched().clone();
+        if !metrics.state.is_leader() {
+            memory.set_peer_spare_bytes(u64::MAX);
+            return false;
+        }
+        let term = metrics.vote.leader_id.term;
+        let peers = || metrics.membership_config.voter_ids().filter(|id| *id != self.leader.node);
+        let are_awaited = first_reports.are_awaited(term, || peers().all(|id| self.members.is_present(id)));
+        let present = peers().filter(|id| self.members.is_present(*id));
+        let least_bytes = present.filter_map(|id| self.leader.roster.report(id)?.spare_bytes).min();
+        memory.set_peer_spare_bytes(least_bytes.unwrap_or(u64::MAX));
+        if !are_awaited {
+            memory.note_reports(term);
+        }
+        are_awaited
     }
 
     /// Follows the memory of the voters, and warns once of each shortage.
     pub(super) fn follow_voters(&self, warnings: &mut Warnings) {
         let memory = &self.batcher.memory;
-        memory.set_peer_spare_bytes(self.peer_spare_bytes().unwrap_or(u64::MAX));
         let peers = self.peer_estimates();
         memory.set_peers(peers.as_ref().map(|peers| peers.iter().map(|(_, estimate)| *estimate).collect()));
         let (Some(held_bytes), Some(limits)) = (memory.held_bytes(), memory.effective_limits()) else {
@@ -175,5 +208,23 @@ impl Group {
                 tokio::time::sleep(STEP_PAUSE).await;
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Goal: each new leader waits for the reports of its voters, but not for ever, and only once.
+    #[tokio::test(start_paused = true)]
+    async fn a_new_leader_waits_for_the_memory_of_its_voters() {
+        let mut reports = FirstReports::default();
+        assert_eq!(
+            [false, true, false].map(|have_come| reports.are_awaited(1, || have_come)),
+            [true, false, false]
+        );
+        assert!(reports.are_awaited(3, || false));
+        tokio::time::advance(FIRST_REPORT_TIMEOUT).await;
+        assert!(!reports.are_awaited(3, || false));
     }
 }

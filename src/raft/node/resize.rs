@@ -7,7 +7,7 @@ use tokio::time::{Duration, sleep, timeout};
 use super::group::Group;
 use super::handle::Node;
 use super::maintenance::SECOND;
-use super::memory::Warnings;
+use super::memory::{FirstReports, Warnings};
 use crate::sizing::{DiskSizes, Load};
 
 /// How often the sizes follow the load while entries arrive. A small store takes its size in writes within a few of these.
@@ -26,6 +26,7 @@ impl Group {
         // The peak of the replayed log counts too.
         self.sizer.measure(&self.host.wal, self.replica.readings.peak_bytes.load(Relaxed), 0);
         let mut warnings = Warnings::default();
+        let mut first_reports = FirstReports::default();
         loop {
             let index = self.replica.applied_index();
             let load = self.load();
@@ -37,8 +38,11 @@ impl Group {
             self.snapshots.resize_side_buffer(memory.side_buffer_bytes);
             self.bound_log(&disk, load.log_bytes);
             self.follow_voters(&mut warnings);
+            let awaits_reports = self.follow_spare_memory(&mut first_reports);
             sleep(BUSY_INTERVAL).await;
-            _ = timeout(SECOND, self.replica.reached(index + 1)).await;
+            if !awaits_reports {
+                _ = timeout(SECOND, self.replica.reached(index + 1)).await;
+            }
         }
     }
 

@@ -13,7 +13,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout_at};
 
 use super::disks::{DiskSpace, Disks};
 use super::queue::{Phase, Queue, QueuedTransaction};
@@ -21,7 +21,7 @@ use super::rounds::Waiting;
 use super::script_thread::ScriptThread;
 use crate::boxed::boxed;
 use crate::commands::{self, Census, Turns};
-use crate::model::limits::MAX_ROUND_BYTES;
+use crate::model::limits::{MAX_ROUND_BYTES, MAX_UNCHECKED_DELAY};
 use crate::model::{Command, Fence, Level, Principal, Query, Transaction};
 use crate::raft::apply::{LruSample, MemoryLimit};
 use crate::raft::proposal::{
@@ -154,8 +154,19 @@ impl Batcher {
         if bytes > Level::LATEST.max_batch_bytes() {
             return Err(WriteError::TooLarge);
         }
+        let begun = Instant::now();
+        let term = self.term().ok_or(WriteError::NoLeader)?;
+        let is_deposed = || self.term() != Some(term);
+        let reports = self.memory.wait_for_reports(term, is_deposed);
+        timeout_at(options.deadline, reports).await.map_err(|_| WriteError::Overloaded)?;
         // The round decides whether the memory suffices.
         self.memory.wait_for_spare(bytes, MemoryLimit::least_spare_bytes).await;
+        if is_deposed() {
+            return Err(WriteError::NoLeader);
+        }
+        if begun.elapsed() >= MAX_UNCHECKED_DELAY && options.has_client_gone().await {
+            return Err(WriteError::Overloaded);
+        }
         let now = Instant::now();
         Ok(now + options.deadline.saturating_duration_since(now) / 2)
     }

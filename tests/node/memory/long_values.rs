@@ -17,7 +17,8 @@ fn a_small_container_rejects_a_long_request() {
     assert!(peak_bytes(&node) < SMALL_BYTES);
 }
 
-/// Goal: a value that one voter cannot stage is rejected, whether that voter follows or leads.
+/// Goal: a value that one voter cannot stage is rejected, whether that voter follows or leads, and also by a leader
+/// that was just elected.
 #[test]
 fn the_smallest_voter_decides() {
     let places = Cluster::of(3, 3).with_all(PATIENT);
@@ -29,7 +30,7 @@ fn the_smallest_voter_decides() {
     let mut nodes = Vec::from_iter(starting.into_iter().map(|node| node.join().unwrap().unwrap()));
     let mut link = Link::to_node(&mut nodes[2]);
     let value = long_value(1).repeat(4);
-    for leader in [1, 0] {
+    for leader in [1, 2, 0] {
         eventually("it leads", || {
             let node = &nodes[leader];
             node.client(&["cluster", "transfer", &id(node).to_string()]);
