@@ -8,6 +8,7 @@
 //! A new segment is filled with zeros, with a pause after each piece, so that the log's own writes are not
 //! delayed. The filling ends once half of the present segment is taken, and is skipped if the log writes faster than that.
 
+use std::collections::VecDeque;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU8, AtomicU64, Ordering};
@@ -29,6 +30,9 @@ const CREATE_RETRY_DELAY: Duration = Duration::from_millis(200);
 
 /// Pause between two pieces of zeros. A segment of 64 MiB takes about three seconds.
 const FILL_PAUSE: Duration = Duration::from_millis(50);
+
+/// So many old segments are deleted before each new one, however urgent it is. The files thus shrink under any load.
+const REMOVALS_PER_SEGMENT: usize = 2;
 
 /// How often the idle thread checks whether another program has filled the disk.
 const DISK_CHECK_INTERVAL: Duration = Duration::from_secs(1);
@@ -95,7 +99,9 @@ struct State {
     /// How often a lack began.
     lacks: u64,
     failed: Option<Error>,
-    removals: Vec<u32>,
+    removals: VecDeque<u32>,
+    /// The segments that were deleted since the last attempt to create one.
+    removed: usize,
     /// Callers no longer wait for space.
     gave_up_waiting: bool,
     /// The thread ends after the last removal.
@@ -218,7 +224,7 @@ impl Spares {
     pub(super) fn run(&self, fail: impl Fn(Error)) {
         let mut state = self.state.lock();
         loop {
-            if !state.removals.is_empty() {
+            if !state.removals.is_empty() && !state.must_create() {
                 self.remove_pending(&mut state);
             } else if state.ending {
                 return;
@@ -252,6 +258,7 @@ impl Spares {
         let pause = || self.pause_filling(plan);
         let create = || Segment::create(self.disk.as_ref(), &self.dir, self.identity, plan, &pause);
         let made = MutexGuard::unlocked(state, create);
+        state.removed = 0;
         match made {
             // The plan has changed meanwhile. The next segment replaces this file by renaming.
             Ok(segment) if state.wanted == Some(plan) => {
@@ -316,21 +323,28 @@ impl Spares {
         self.lack().is_none() || state.wanted.is_some() || !state.removals.is_empty() || state.ending
     }
 
+    /// Deletes old segments until the log needs a new one. Gigabytes take seconds to delete.
     fn remove_pending(&self, state: &mut MutexGuard<'_, State>) {
-        let sequences = std::mem::take(&mut state.removals);
-        if !sequences.is_empty() {
-            MutexGuard::unlocked(state, || self.unlink(&sequences));
+        while !state.must_create()
+            && let Some(sequence) = state.removals.pop_front()
+        {
+            MutexGuard::unlocked(state, || self.unlink(sequence));
+            state.removed += 1;
+            if state.removals.is_empty() {
+                MutexGuard::unlocked(state, || self.sync_removals());
+            }
         }
     }
 
-    /// Deletes files. A file that cannot be deleted does no harm, and the next start deletes it.
-    fn unlink(&self, sequences: &[u32]) {
-        for sequence in sequences {
-            let path = path_of(&self.dir, *sequence);
-            if let Err(error) = self.disk.remove(&path) {
-                tracing::warn!(file = %path.display(), %error, "the log cannot delete an old segment");
-            }
+    /// A file that cannot be deleted does no harm, and the next start deletes it.
+    fn unlink(&self, sequence: u32) {
+        let path = path_of(&self.dir, sequence);
+        if let Err(error) = self.disk.remove(&path) {
+            tracing::warn!(file = %path.display(), %error, "the log cannot delete an old segment");
         }
+    }
+
+    fn sync_removals(&self) {
         if let Err(error) = self.disk.sync_dir(&self.dir) {
             tracing::warn!(directory = %self.dir.display(), %error, "the log cannot sync its deletions");
         }
@@ -338,6 +352,12 @@ impl Spares {
 }
 
 impl State {
+    /// Whether the next segment comes before further deletions.
+    fn must_create(&self) -> bool {
+        let is_possible = self.shortage.is_none() && self.failed.is_none() && !self.ending;
+        self.is_urgent && self.wanted.is_some() && is_possible && self.removed >= REMOVALS_PER_SEGMENT
+    }
+
     fn has(&self, plan: Plan) -> bool {
         let serves =
             |ready: &Arc<Segment>| ready.head.sequence == plan.sequence && ready.head.length >= plan.length;
@@ -428,6 +448,33 @@ mod tests {
             assert_eq!(content.len() as u32, plan.length);
             assert!(content[HEAD as usize..].iter().all(|byte| *byte == 0));
         }
+    }
+
+    /// Goal: writes do not wait for the deletion of a long log.
+    #[test]
+    fn an_urgent_segment_passes_the_deletions() {
+        let disk = Faulty::new();
+        let dir = Path::new("/data/wal");
+        disk.create_dir_all(dir).unwrap();
+        (1..=20).for_each(|sequence| drop(disk.create(&path_of(dir, sequence)).unwrap()));
+        let identity = Identity { cluster: 1, node: 1, incarnation: 1 };
+        let spares = Spares::new(Arc::new(disk.clone()), dir.to_path_buf(), identity, None, 3 << 20);
+        spares.remove((1..=20).collect());
+        let plan = Plan { sequence: 22, previous_id: 0, length: 3 << 20 };
+        spares.request(plan);
+        spares.hurry();
+        thread::scope(|scope| {
+            let _end = EndOnDrop(&spares);
+            scope.spawn(|| spares.run(|error| panic!("{error}")));
+            eventually("the segment", || spares.is_ready(plan));
+        });
+        let trace = disk.trace();
+        let before = trace.iter().take_while(|(operation, _)| *operation != Operation::Rename);
+        assert_eq!(
+            before.filter(|(operation, _)| *operation == Operation::Remove).count(),
+            REMOVALS_PER_SEGMENT
+        );
+        assert_eq!(disk.read_dir(dir).unwrap().len(), 1);
     }
 
     /// Goal: the log reports a full disk once, however often it tries, and the end of the lack once.
