@@ -111,7 +111,7 @@ impl Store {
     }
 
     /// Guesses that all keys are in the database of the first one. Returns their number.
-    fn warm_keys<'a>(&self, keys: impl Iterator<Item = &'a Key>) -> usize {
+    pub(super) fn warm_keys<'a>(&self, keys: impl Iterator<Item = &'a Key>) -> usize {
         let mut keys = keys.peekable();
         let keyspace = keys.peek().and_then(|key| self.databases.get(key.database()));
         keyspace.map_or(0, |keyspace| keyspace.warm_for_write(keys.map(Key::as_bytes)))

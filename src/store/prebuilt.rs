@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 
 use super::collection::Collection;
-use super::hash::Hashed;
+use super::hash::{Hashed, value_hash};
 use super::keyspace::HashedString;
 use super::state::Store;
 use super::view::{HEAVY_ELEMENTS, fills_entry};
@@ -36,19 +36,55 @@ enum Start {
 pub(super) enum Step<'a> {
     /// It is no edit.
     Other,
+    /// It is the only edit of its key.
+    Only(&'a Edit),
     /// It begins a run of these edits.
     First(Vec<&'a Edit>),
     /// An earlier mutation has applied its edit.
     Joined,
 }
 
+/// The number of edits for each bucket of keys. It spares most keys the search for a run.
+struct EditCounts(Vec<u8>);
+
+impl EditCounts {
+    const BUCKETS_PER_EDIT: usize = 8;
+
+    fn of(mutations: &[Mutation]) -> EditCounts {
+        let keys = mutations.iter().filter_map(|mutation| match mutation {
+            Mutation::Edit { key, .. } => Some(key),
+            _ => None,
+        });
+        let edits = keys.clone().count();
+        if edits <= 1 {
+            return EditCounts(Vec::new());
+        }
+        let mut counts = EditCounts(vec![0; (edits * EditCounts::BUCKETS_PER_EDIT).next_power_of_two()]);
+        for key in keys {
+            let bucket = counts.bucket(key);
+            counts.0[bucket] = counts.0[bucket].saturating_add(1);
+        }
+        counts
+    }
+
+    /// Whether a key certainly has only one edit.
+    fn is_single(&self, key: &Key) -> bool {
+        self.0.is_empty() || self.0[self.bucket(key)] == 1
+    }
+
+    fn bucket(&self, key: &Key) -> usize {
+        value_hash(key.as_bytes()) as usize & (self.0.len() - 1)
+    }
+}
+
 /// The role of each mutation of a round.
 pub(super) fn steps(round: &Round) -> Vec<Step<'_>> {
     let mut steps = Vec::with_capacity(round.mutations.len());
     let mut open = BTreeMap::<Hashed<&Key>, (usize, Kind)>::new();
+    let counts = EditCounts::of(&round.mutations);
     for (number, mutation) in round.mutations.iter().enumerate() {
         let step = match mutation {
-            Mutation::Edit { edit, .. } if round.mutations.len() == 1 => Step::First(vec![edit]),
+            Mutation::Edit { key, edit, .. } if counts.is_single(key) => Step::Only(edit),
             Mutation::Edit { key, kind, edit } => {
                 let run = open.entry(Hashed::new(key)).or_insert((number, *kind));
                 if run.1 == *kind
@@ -129,6 +165,7 @@ impl Prebuilt {
         let steps = steps(round);
         for (number, (_, collection)) in &mut self.collections {
             match (&steps[*number], &round.mutations[*number]) {
+                (Step::Only(edit), _) => collection.apply(edit),
                 (Step::First(edits), _) => collection.apply_all(edits),
                 (_, Mutation::Store { kind, elements, .. }) => {
                     collection.apply(&Edit::fill(*kind, elements.clone()))

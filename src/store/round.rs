@@ -17,14 +17,14 @@ use super::limits::{Limits, Need};
 use super::prebuilt::{Prebuilt, Step, steps};
 use super::state::Store;
 use super::swap::swapped_keys;
-use super::view::{Entry, Fault, Source, Space, Stored, Value, View, excess};
+use super::view::{Basis, Entry, Fault, Source, Space, Stored, Value, View, excess};
 use super::write::Target;
 use crate::model::{
     Base, Class, Database, Edit, Eviction, Key, Kind, Level, Mutation, Patch, Principal, Reason,
     RegistryChange, Round, Timestamp, Touch,
 };
 use crate::store::collection::Collection;
-use crate::store::keyspace::{Keyspace, Payload, Record, Totals, cost_of};
+use crate::store::keyspace::{Keyspace, Payload, Record, Totals, WINDOW, cost_of};
 
 impl Store {
     /// A view at `now` for `principal`, with these keys. The store judges the space for its changes later.
@@ -34,8 +34,7 @@ impl Store {
         now: Timestamp,
         keys: impl Iterator<Item = Key>,
     ) -> Result<View<'static>, Fault> {
-        let mut view =
-            View::new((self.now, now), (self.level, self.settings.max_value_bytes), self.space(), None);
+        let mut view = View::new(self.basis(), now, self.space(), None);
         view.act_as(self.accounts.rights(principal, view.now()).permit());
         view.shard = self.shard().cloned();
         for key in keys {
@@ -65,11 +64,27 @@ impl Store {
                 Eviction::NoEviction => some_expired(keyspace, now.max(self.now)),
             };
         }
-        let mut view =
-            View::new((self.now, now), (self.level, self.settings.max_value_bytes), space, Some(source));
+        let mut view = View::new(self.basis(), now, space, Some(source));
         view.share_registry(&self.registry);
         view.shard = self.shard().cloned();
         view
+    }
+
+    pub(super) fn basis(&self) -> Basis {
+        Basis {
+            now: self.now,
+            level: self.level,
+            max_value_bytes: self.settings.max_value_bytes,
+            hasher: self.databases[Database::DEFAULT].index.hasher(),
+        }
+    }
+
+    /// Looks ahead at keys that a view is about to [fetch](Store::fetch), so that their cache misses overlap.
+    pub(crate) fn warm_fetches<'a>(&self, keys: impl Iterator<Item = (Database, &'a [u8])>) {
+        let mut keys = keys.peekable();
+        while let Some(keyspace) = keys.peek().and_then(|(database, _)| self.databases.get(*database)) {
+            keyspace.warm_for_read(keys.by_ref().take(WINDOW).map(|(_, key)| key));
+        }
     }
 
     pub(super) fn space(&self) -> Space {
@@ -128,10 +143,16 @@ impl Store {
             Arc::make_mut(&mut self.registry).rounds += 1;
         }
         let limits = self.limits(&self.settings);
-        for (number, (mutation, step)) in round.mutations.iter().zip(steps(round)).enumerate() {
+        let steps = steps(round);
+        for (number, (mutation, step)) in round.mutations.iter().zip(&steps).enumerate() {
+            if number % WINDOW == 0 && steps.len() > 2 {
+                let next = round.mutations[number..].iter().zip(&steps[number..]).take(WINDOW);
+                let first_uses = next.filter(|(_, step)| !matches!(step, Step::Joined));
+                self.warm_keys(first_uses.filter_map(|(mutation, _)| mutation.keys().next()));
+            }
             match (mutation, prebuilt.strings.remove(&number)) {
                 (Mutation::Command(command), Some(string)) => self.set_hashed(command, string, effects),
-                _ => self.mutate((mutation, step), prebuilt.collections.remove(&number), effects),
+                _ => self.mutate(mutation, step, prebuilt.collections.remove(&number), effects),
             }
         }
         self.maintain(touches, effects);
@@ -150,7 +171,8 @@ impl Store {
 
     fn mutate(
         &mut self,
-        (mutation, step): (&Mutation, Step<'_>),
+        mutation: &Mutation,
+        step: &Step<'_>,
         prebuilt: Option<(u64, Collection)>,
         effects: &mut Effects,
     ) {
@@ -158,7 +180,8 @@ impl Store {
             Mutation::Command(command) => _ = self.carry_out(command, None, effects),
             Mutation::Splice { key, patches } => self.splice(key, patches, effects),
             Mutation::Edit { key, kind, .. } => match step {
-                Step::First(edits) => self.edit((key, *kind), &edits, prebuilt, effects),
+                Step::Only(edit) => self.edit((key, *kind), &[edit], prebuilt, effects),
+                Step::First(edits) => self.edit((key, *kind), edits, prebuilt, effects),
                 Step::Joined | Step::Other => self.take_version((key, *kind), effects),
             },
             Mutation::Store { key, kind, elements } => {

@@ -1,9 +1,10 @@
 //! The changes of a single key, which transactions and rounds share. Each takes a revision.
 
 use super::effects::Effects;
-use super::keyspace::InPlace;
+use super::hash::has_blocks;
+use super::keyspace::{HashedString, InPlace};
 use super::state::Store;
-use crate::model::{Class, Key, Notifications, Reason, Timestamp, Version};
+use crate::model::{Class, Key, Kind, Notifications, Reason, Timestamp, Version};
 use crate::store::keyspace::{Payload, Place, Stamp};
 
 /// A key that is about to be written.
@@ -35,6 +36,12 @@ impl Store {
         effects: &mut Effects,
     ) -> Version {
         let database = key.database();
+        let value = match value {
+            Payload::Bytes(Kind::String, string) if has_blocks(self.level, string.len()) => Payload::Hashed(
+                Box::new(HashedString::of_long(string.into_owned().into_boxed_slice().into())),
+            ),
+            other => other,
+        };
         let stamp = self.next_stamp(found, self.class_for(key, value.kind(), deadline), deadline);
         let address = match found {
             None => {

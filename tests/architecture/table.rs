@@ -132,6 +132,7 @@ pub(crate) const HOMES: &[Home] = &[
         name: "getrandom",
         places: &["app/", "auth/", "cli/", "commands/", "raft/", "resp/", "service/", "telemetry/", "wal/"],
     },
+    Home { name: "hashbrown", places: &["store/view/key_map.rs"] },
     Home { name: "hdrhistogram", places: &["bench/"] },
     Home {
         name: "http_body_util",

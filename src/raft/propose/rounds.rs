@@ -17,6 +17,7 @@
 //!
 //! A round with a script runs on the [script thread](super::script_thread).
 
+use std::cell::Cell;
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -52,6 +53,12 @@ const MAX_LOGGED_REPLY_BYTES: usize = 4 << 20;
 /// Quick commands with more words than this may still delay other tasks. Each [`WORD_BYTES`] of a request count as one.
 const LONG_ROUND_WORDS: usize = 8_192;
 const WORD_BYTES: usize = 2 << 10;
+
+/// A round looks ahead at the keys of so many commands. The records of more would not stay in the CPU's cache.
+const MAX_WARMED_KEYS: usize = 1_024;
+
+/// Among quick commands, only one in so many reads the clock.
+const COMMANDS_PER_CLOCK_READ: usize = 16;
 
 /// A batch that waits for a round.
 pub(super) struct Waiting {
@@ -211,11 +218,14 @@ impl Plan {
         let store = replica.store.read();
         let mut view = store.round_view(*at, &source);
         let base = self.prepare(&mut view, &store, &forecaster);
+        warm(&store, calls);
         drop(store);
         let (end, mut results) = (Instant::now() + ROUND_TIME, Vec::with_capacity(jobs.len()));
         let (mut reply_bytes, called) = (0, ScriptCalls::default());
         for (next, calls) in jobs.iter().zip(calls) {
-            let is_over = !results.is_empty() && (is_full(&view, end) || reply_bytes >= ROUND_LOG_BYTES);
+            let now = Instant::now();
+            let is_over =
+                !results.is_empty() && (is_full(&view) || now >= end || reply_bytes >= ROUND_LOG_BYTES);
             if is_over || !in_flight.is_empty() && !may_overlap(&next.batch.terms) {
                 break;
             }
@@ -224,7 +234,7 @@ impl Plan {
                 results.push(Err(WriteError::Unavailable));
                 continue;
             };
-            if Instant::now() >= next.deadline || next.is_claimed.swap(true, Ordering::AcqRel) {
+            if now >= next.deadline || next.is_claimed.swap(true, Ordering::AcqRel) {
                 results.push(Err(WriteError::Overloaded));
                 continue;
             }
@@ -234,8 +244,7 @@ impl Plan {
             };
             view.act_as(replica.store.read().accounts().rights(&terms.principal, view.now()).permit());
             let mutations = view.mutations().len();
-            let pace = |view: &View<'_>| pace_of(view, end, next.deadline);
-            let (info, deadline) = (info.as_ref(), next.deadline);
+            let pace = pacer(calls, end, next.deadline);
             let leader = Leader {
                 list: &list,
                 copies: &copies,
@@ -244,9 +253,9 @@ impl Plan {
                 turns,
                 watchdog,
                 scripts,
-                info,
+                info: info.as_ref(),
                 called: &called,
-                deadline,
+                deadline: next.deadline,
             };
             let replies = evaluate(&mut view, Some(&leader), calls, &terms, &pace);
             if replies.is_deferred() {
@@ -318,18 +327,32 @@ fn tags(round: &Round, held: &[Held]) -> Tags {
     tags
 }
 
-/// Whether a batch whose client waits until `deadline` may go on in a round that is over at `end`.
-fn pace_of(view: &View<'_>, end: Instant, deadline: Instant) -> Pace {
-    match is_full(view, end.min(deadline)) {
-        false => Pace::Go,
-        true if Instant::now() < deadline => Pace::Yield,
-        true => Pace::Stop,
+/// Looks ahead at the first key of each command, if there are several.
+fn warm(store: &Store, batches: &[Option<Vec<Call<'_>>>]) {
+    let calls = batches.iter().flatten().flatten().take(MAX_WARMED_KEYS);
+    if calls.clone().nth(1).is_some() {
+        store.warm_fetches(calls.filter_map(|call| call.placed_keys().next()));
     }
 }
 
-fn is_full(view: &View<'_>, end: Instant) -> bool {
+/// Tells whether a batch whose client waits until `deadline` may go on in a round that is over at `end`.
+fn pacer(calls: &[Call<'_>], end: Instant, deadline: Instant) -> impl Fn(&View<'_>) -> Pace {
+    let done = Cell::new(0);
+    move |view| {
+        let was_quick = calls.get(done.replace(done.get() + 1)).is_some_and(Call::is_quick);
+        if was_quick && done.get() % COMMANDS_PER_CLOCK_READ != 0 && !is_full(view) {
+            return Pace::Go;
+        }
+        match Instant::now() {
+            now if now >= deadline => Pace::Stop,
+            now if now >= end || is_full(view) => Pace::Yield,
+            _ => Pace::Go,
+        }
+    }
+}
+
+fn is_full(view: &View<'_>) -> bool {
     view.mutations().len() >= ROUND_MUTATIONS
         || view.log_bytes() >= ROUND_LOG_BYTES
         || view.spent_bytes() >= ROUND_WORK_BYTES
-        || Instant::now() >= end
 }

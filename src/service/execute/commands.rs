@@ -42,8 +42,7 @@ impl Executor {
     pub(crate) async fn execute_here(&self, calls: &[Call<'_>], job: Job<'_>) -> Result<Executed, Error> {
         match self.execute_plan(calls, job, true).await? {
             Some(executed) => Ok(executed),
-            // Boxed, so that a plan does not move this far larger future.
-            None => boxed(self.evaluate(calls, job)).await.map(Executed::Evaluated),
+            None => self.evaluate(calls, job).await.map(Executed::Evaluated),
         }
     }
 
@@ -56,8 +55,8 @@ impl Executor {
         let mut is_local = terms.receipts.is_none() && !calls.iter().any(|call| call.spec.needs_leader());
         loop {
             let replies = match is_local {
-                true => self.read_locally(context, calls, &mut terms, consistency).await?,
-                // Boxed, so that a read does not move the far larger future of a write.
+                // Both are boxed, so that no request moves a large future that it does not run.
+                true => boxed(self.read_locally(context, calls, &mut terms, consistency)).await?,
                 false => Some(boxed(self.write_commands(context, calls, &mut terms)).await?),
             };
             match replies {

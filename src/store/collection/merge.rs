@@ -86,7 +86,7 @@ impl<'a> Merge<'a, '_> {
                     }
                     self.splice.retained += shared_bytes(child, false);
                     if fits {
-                        *child = Child::leaf(self.joined[..].into(), count);
+                        child.set_leaf(&self.joined, count);
                         return Vec::new();
                     }
                     self.splice.cut(&self.joined, count)

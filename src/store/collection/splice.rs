@@ -110,7 +110,7 @@ impl Splice {
                 };
                 self.retained += shared_bytes(child, false);
                 if fits {
-                    *child = Child::leaf(joined.into(), count);
+                    child.set_leaf(&joined, count);
                     return Vec::new();
                 }
                 self.cut(&joined, count)

@@ -116,6 +116,20 @@ impl Child {
         leaf
     }
 
+    /// Becomes a leaf with these elements. A leaf of that size keeps its memory, unless a clone shares it.
+    pub(super) fn set_leaf(&mut self, bytes: &[u8], count: usize) {
+        if let Node::Leaf(old) = &mut self.node
+            && old.len() == bytes.len()
+            && let Some(old) = Arc::get_mut(old)
+        {
+            old.copy_from_slice(bytes);
+        } else {
+            self.node = Node::Leaf(bytes.into());
+        }
+        self.count = count;
+        self.prefix = prefix(self.first_name());
+    }
+
     pub(super) fn branch(children: Vec<Child>) -> Child {
         let (count, prefix) = summary(&children);
         Child { node: Node::Branch(Arc::new(children)), count, prefix }

@@ -47,8 +47,7 @@ impl Store {
             if entry.round.is_none() || !mutations.clone().all(is_repeatable) || forecast.expires_by(now) {
                 return None;
             }
-            let limits = (self.level, self.settings.max_value_bytes);
-            forecast = View::new((self.now, entry.footprint.at), limits, self.space(), None)
+            forecast = View::new(self.basis(), entry.footprint.at, self.space(), None)
                 .repeat(key, forecast, mutations);
         }
         (!forecast.expires_by(now)).then_some(forecast)

@@ -30,7 +30,7 @@ impl HashedString {
         HashedString { value_hash: value_hash(&bytes), long: Long::of(&bytes), bytes }
     }
 
-    /// For a string above [`MAX_VALUE_BYTES`]. At its feature level, only the hash of its blocks counts.
+    /// For a string that has blocks at the present feature level. Only their hash counts from then on.
     pub(crate) fn of_long(bytes: Bytes) -> HashedString {
         HashedString { value_hash: 0, long: Long::of(&bytes), bytes }
     }

@@ -37,4 +37,4 @@ pub(crate) use entry::{Entry, Fault, Stored, Value};
 pub(super) use memory::fills_entry;
 pub(crate) use space::Space;
 pub(super) use space::excess;
-pub(crate) use state::{Forecaster, Lookups, Reach, Source, View};
+pub(crate) use state::{Basis, Forecaster, Lookups, Reach, Source, View};

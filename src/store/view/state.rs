@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use siphasher::sip::SipHasher13;
+
 use super::entry::{Entry, Fault, Forecast, Stored};
 use super::key_map::KeyMap;
 use super::pending::{Pending, Values};
@@ -25,6 +27,14 @@ pub(crate) type Source<'a> = &'a (dyn Fn(&Key) -> Option<Stored> + Sync);
 
 /// Predicts a key of a store that has entries in flight. `None` if it cannot.
 pub(crate) type Forecaster<'a> = &'a (dyn Fn(&Key) -> Option<Forecast> + Sync);
+
+/// The facts that a view takes from its store.
+pub(crate) struct Basis {
+    pub(crate) now: Timestamp,
+    pub(crate) level: Level,
+    pub(crate) max_value_bytes: u64,
+    pub(crate) hasher: SipHasher13,
+}
 
 /// The state of a view that [overlaps](View::overlap).
 pub(super) struct Overlap<'a> {
@@ -182,10 +192,10 @@ impl Opened {
 }
 
 impl<'a> View<'a> {
-    /// A view at `now` of a store whose time is `store_now`. It allows nothing before [`View::act_as`].
+    /// A view at `now`. It allows nothing before [`View::act_as`].
     pub(crate) fn new(
-        (store_now, now): (Timestamp, Timestamp),
-        (level, max_value_bytes): (Level, u64),
+        Basis { now: store_now, level, max_value_bytes, hasher }: Basis,
+        now: Timestamp,
         space: Space,
         source: Option<Source<'a>>,
     ) -> View<'a> {
@@ -196,7 +206,7 @@ impl<'a> View<'a> {
             max_value_bytes,
             source,
             overlap: None,
-            keys: KeyMap::new(),
+            keys: KeyMap::new(hasher),
             cleared: Default::default(),
             stored_databases: Database::EACH,
             stored_space: space.clone(),

@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::entry::{Entry, Fault, Value};
-use super::key_map::KeyMap;
 use super::state::{Mark, Reach, View};
 use crate::model::{Check, Command, Condition, Database, Eviction, Expiry, Key, Mutation, Version, Victims};
 
@@ -99,7 +98,7 @@ impl View<'_> {
     pub(crate) fn take_mutations(&mut self) -> Vec<Mutation> {
         self.put_settlements_last();
         // Apply changes a value in place only if nothing else holds it.
-        self.keys = KeyMap::new();
+        self.keys.clear();
         let mutations = std::mem::take(&mut self.mutations);
         if !mutations.iter().any(|mutation| matches!(mutation, Mutation::Splice { .. })) {
             return mutations;
