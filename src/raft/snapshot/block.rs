@@ -41,6 +41,9 @@ pub(super) const MAX_CONTENT_BYTES: usize = MAX_ROUND_BYTES + 6 * MAX_VARINT_BYT
 /// Length of the head of a block.
 pub(super) const HEAD_BYTES: usize = 24;
 
+/// While blocks do not shrink, the attempts to compress one move apart, up to this distance.
+const MAX_SKIPPED_BYTES: usize = 16 * BLOCK_BYTES;
+
 const RAW: u8 = 0;
 const LZ4: u8 = 1;
 
@@ -197,6 +200,10 @@ impl Head {
 #[derive(Debug, Default)]
 pub(super) struct Framer {
     block: Vec<u8>,
+    /// The content that has not shrunk since the last block that did.
+    incompressible_bytes: usize,
+    /// The content to store raw before the next attempt.
+    skipped_bytes: usize,
 }
 
 impl Framer {
@@ -222,14 +229,25 @@ impl Framer {
 
     /// Writes `content` after the space for the head, compressed if that pays. Returns the codec.
     fn pack(&mut self, content: &[u8]) -> u8 {
+        if let Some(left) = self.skipped_bytes.checked_sub(content.len()) {
+            self.skipped_bytes = left;
+            return self.copy(content);
+        }
         self.block.resize(HEAD_BYTES + get_maximum_output_size(content.len()), 0);
         let space = self.block.get_mut(HEAD_BYTES..).unwrap_or_default();
         match compress_into(content, space) {
             Ok(length) if length + content.len() / 16 < content.len() => {
                 self.block.truncate(HEAD_BYTES + length);
+                self.incompressible_bytes = 0;
+                self.skipped_bytes = 0;
                 LZ4
             }
-            _ => self.copy(content),
+            _ => {
+                self.incompressible_bytes += content.len();
+                self.skipped_bytes =
+                    self.incompressible_bytes.saturating_sub(2 * BLOCK_BYTES).min(MAX_SKIPPED_BYTES);
+                self.copy(content)
+            }
         }
     }
 
@@ -266,6 +284,21 @@ mod tests {
             assert!(Head::decode(head, 1, 4097).is_err(), "moved");
             assert!(Head::decode(head, 2, 4096).is_err(), "of another file");
         }
+    }
+
+    #[test]
+    fn compression_pauses_during_noise_and_resumes_after_it() {
+        let noise: Vec<u8> = (0..BLOCK_BYTES as u32 / 4)
+            .flat_map(|n| crc32c::crc32c(&n.to_le_bytes()).to_le_bytes())
+            .collect();
+        let mut pauses = Vec::new();
+        for noisy_blocks in [1, 200, 201] {
+            let mut framer = Framer::default();
+            assert!((0..noisy_blocks).all(|_| framer.pack(&noise) == RAW));
+            pauses.push((0..=16).position(|_| framer.pack(&[7; BLOCK_BYTES]) == LZ4).expect("it resumes"));
+            assert_eq!(framer.pack(&[7; BLOCK_BYTES]), LZ4);
+        }
+        assert!(pauses[0] == 0 && pauses[1] + pauses[2] > 0, "{pauses:?}");
     }
 
     /// Goal: the lengths in a head are checked before memory is allocated for them.

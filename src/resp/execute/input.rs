@@ -37,11 +37,19 @@ pub(crate) struct Input {
     /// The bytes after those, which arrived while a reply waited.
     ahead: VecDeque<BytesMut>,
     pub(crate) presence: Presence,
+    /// The size of the last request, if it has arrived alone. The next one tends to be alike.
+    pub(crate) last_request_bytes: usize,
 }
 
 impl Input {
     pub(crate) fn new(share: Arc<Share>) -> Input {
-        Input { share, buffer: BytesMut::new(), ahead: VecDeque::new(), presence: Presence::default() }
+        Input {
+            share,
+            buffer: BytesMut::new(),
+            ahead: VecDeque::new(),
+            presence: Presence::default(),
+            last_request_bytes: 0,
+        }
     }
 
     /// Waits until the budget grants memory for a request.
@@ -74,11 +82,17 @@ impl Input {
         self.buffer.extend_from_slice(&old);
     }
 
-    /// Makes the next read larger if the budget allows it. The writes of one read share a sync.
-    pub(crate) fn widen(&mut self) {
+    /// Makes the next read larger if the budget allows it: within a pipeline, because the writes of one read share a sync, and
+    /// after a large request, so that the next one needs no second read and no copy.
+    pub(crate) fn widen(&mut self, is_writing_pipeline: bool) {
+        let bytes = match self.last_request_bytes {
+            _ if is_writing_pipeline => WIDE_READ_BYTES,
+            bytes @ READ_BYTES..WIDE_READ_BYTES => bytes + bytes / 8,
+            _ => return,
+        };
         let is_due = self.buffer.len() == self.buffer.capacity() && self.buffer.len() < READ_BYTES;
-        if is_due && self.share.try_hold(Part::Request, WIDE_READ_BYTES) {
-            let old = std::mem::replace(&mut self.buffer, BytesMut::with_capacity(WIDE_READ_BYTES));
+        if is_due && self.share.try_hold(Part::Request, bytes) {
+            let old = std::mem::replace(&mut self.buffer, BytesMut::with_capacity(bytes));
             self.buffer.extend_from_slice(&old);
         }
     }

@@ -199,9 +199,7 @@ impl<S: Stream> Connection<S> {
             readable
         });
         input.share.unless_stalled(readable).await??;
-        if session.pipeline.has_written {
-            input.widen();
-        }
+        input.widen(session.pipeline.has_written);
         input.reserve(parser.wanted(), watch).await;
         let read = poll_fn(|context| {
             let read = pin!(stream.read_buf(&mut input.buffer)).poll(context);
@@ -301,6 +299,7 @@ impl<S: Stream> Connection<S> {
             }
             let requests = parser.take(&mut input.buffer, std::mem::take(used));
             session.shared.figures.received_bytes.fetch_add((before - input.buffer.len()) as u64, Relaxed);
+            input.last_request_bytes = if requests.ends.len() == 1 { requests.bytes.len() } else { 0 };
             boxed(execute(session, &requests, output, &mut Outlet { stream, watch, input })).await?;
             *used = requests.recycled();
             input.release(session_bytes(session))?;
