@@ -154,7 +154,8 @@ impl Group {
             return false;
         }
         let term = metrics.vote.leader_id.term;
-        let peers = || metrics.membership_config.voter_ids().filter(|id| *id != self.leader.node);
+        let voters = || metrics.membership_config.get_joint_config().iter().flatten().copied();
+        let peers = || voters().filter(|id| *id != self.leader.node);
         let are_awaited = first_reports.are_awaited(term, || peers().all(|id| self.members.is_present(id)));
         let present = peers().filter(|id| self.members.is_present(*id));
         let least_bytes = present.filter_map(|id| self.leader.roster.report(id)?.spare_bytes).min();

@@ -10,7 +10,7 @@
 //! The runtime that opens a connection drives it, so a message passes no other thread.
 
 use std::io;
-use std::pin::pin;
+use std::pin::{Pin, pin};
 use std::sync::Arc;
 
 use bytes::{Buf, Bytes, BytesMut};
@@ -20,7 +20,7 @@ use futures_util::{Stream, StreamExt};
 use prost::Message;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, ReadHalf, WriteHalf};
 use tokio::sync::Mutex;
-use tokio::time::{Duration, timeout};
+use tokio::time::{Duration, Instant, Sleep, sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
 use tonic::Status;
 
@@ -69,7 +69,9 @@ pub(crate) struct Framed {
 impl Framed {
     pub(crate) fn new(connection: Connection) -> Framed {
         let (input, output) = tokio::io::split(connection);
-        let reader = Arc::new(Mutex::new(Reader { input, buffer: BytesMut::new(), timeout: READ_TIMEOUT }));
+        let timer = Box::pin(sleep(READ_TIMEOUT));
+        let reader =
+            Arc::new(Mutex::new(Reader { input, buffer: BytesMut::new(), timeout: READ_TIMEOUT, timer }));
         Framed { reader, writer: Writer { output, buffer: Vec::new() } }
     }
 
@@ -137,6 +139,8 @@ struct Reader {
     input: ReadHalf<Connection>,
     buffer: BytesMut,
     timeout: Duration,
+    /// One timer serves all reads, because postponing it costs far less than a new one.
+    timer: Pin<Box<Sleep>>,
 }
 
 impl Reader {
@@ -170,7 +174,13 @@ impl Reader {
     async fn fill(&mut self, bytes: usize) -> io::Result<()> {
         while self.buffer.len() < bytes {
             self.buffer.reserve(bytes.max(BUFFER_BYTES) - self.buffer.len());
-            if timeout(self.timeout, self.input.read_buf(&mut self.buffer)).await?? == 0 {
+            self.timer.as_mut().reset(Instant::now() + self.timeout);
+            let read = tokio::select! {
+                biased;
+                read = self.input.read_buf(&mut self.buffer) => read?,
+                () = &mut self.timer => return Err(io::ErrorKind::TimedOut.into()),
+            };
+            if read == 0 {
                 return Err(io::Error::new(io::ErrorKind::UnexpectedEof, "the connection was closed"));
             }
         }
@@ -233,7 +243,6 @@ impl Writer {
 #[cfg(test)]
 mod tests {
     use tokio::io::duplex;
-    use tokio::time::sleep;
 
     use super::*;
 

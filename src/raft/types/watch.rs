@@ -41,27 +41,16 @@ struct State {
     receivers: AtomicUsize,
     /// A receiver sets this before it checks the version, and a sender checks it after changing the version.
     has_waiters: AtomicBool,
-    waiters: Mutex<Waiters>,
+    wakers: Mutex<Slab<Waker>>,
+    /// Grows under the lock of the wakers whenever they are taken, which voids all tickets.
+    generation: AtomicU64,
 }
 
-#[derive(Default)]
-struct Waiters {
-    wakers: Slab<Waker>,
-    /// Grows whenever the wakers are taken, which voids all tickets.
-    generation: u64,
-}
-
-/// The place of a receiver among the [`Waiters`].
-#[derive(Clone, Copy)]
+/// The place of a receiver among the wakers.
 struct Ticket {
     key: usize,
     generation: u64,
-}
-
-impl Waiters {
-    fn key_of(&self, ticket: Option<Ticket>) -> Option<usize> {
-        ticket.filter(|ticket| ticket.generation == self.generation).map(|ticket| ticket.key)
-    }
+    waker: Waker,
 }
 
 impl State {
@@ -76,13 +65,21 @@ impl State {
         }
     }
 
+    fn holds(&self, ticket: &Ticket) -> bool {
+        ticket.generation == self.generation.load(SeqCst)
+    }
+
+    #[inline]
     fn poll_changed(
         &self,
         seen: &mut u64,
         ticket: &mut Option<Ticket>,
         context: &mut Context<'_>,
     ) -> Poll<Result<(), RecvError>> {
-        if self.version_after(*seen).is_pending() {
+        let is_registered = ticket
+            .as_ref()
+            .is_some_and(|ticket| self.holds(ticket) && ticket.waker.will_wake(context.waker()));
+        if !is_registered && self.version_after(*seen).is_pending() {
             self.register(ticket, context.waker());
         }
         // A value may have come before the registration.
@@ -92,29 +89,34 @@ impl State {
         Poll::Ready(Ok(()))
     }
 
+    #[inline(never)]
     fn register(&self, ticket: &mut Option<Ticket>, waker: &Waker) {
-        let mut waiters = self.waiters.lock();
-        if let Some(key) = waiters.key_of(*ticket) {
-            return waiters.wakers[key].clone_from(waker);
+        let mut wakers = self.wakers.lock();
+        let old = ticket.take();
+        if let Some(old) = old.as_ref().filter(|old| self.holds(old)) {
+            wakers.remove(old.key);
         }
-        *ticket = Some(Ticket { key: waiters.wakers.insert(waker.clone()), generation: waiters.generation });
+        let key = wakers.insert(waker.clone());
+        *ticket = Some(Ticket { key, generation: self.generation.load(SeqCst), waker: waker.clone() });
         self.has_waiters.store(true, SeqCst);
+        // The last waker of a task may own a receiver, whose drop takes the lock.
+        drop(wakers);
     }
 
-    fn unregister(&self, ticket: Option<Ticket>) {
-        let mut waiters = self.waiters.lock();
-        if let Some(key) = waiters.key_of(ticket) {
-            waiters.wakers.remove(key);
+    fn unregister(&self, ticket: &Ticket) {
+        let mut wakers = self.wakers.lock();
+        if self.holds(ticket) {
+            wakers.remove(ticket.key);
         }
     }
 
     fn wake_all(&self) {
-        let mut waiters = self.waiters.lock();
+        let mut wakers = self.wakers.lock();
         self.has_waiters.store(false, SeqCst);
-        waiters.generation += 1;
-        let wakers = std::mem::take(&mut waiters.wakers);
-        drop(waiters);
-        wakers.into_iter().for_each(|(_, waker)| waker.wake());
+        self.generation.fetch_add(1, SeqCst);
+        let taken = std::mem::take(&mut *wakers);
+        drop(wakers);
+        taken.into_iter().for_each(|(_, waker)| waker.wake());
     }
 }
 
@@ -218,8 +220,8 @@ impl<T> Clone for Receiver<T> {
 impl<T> Drop for Receiver<T> {
     fn drop(&mut self) {
         self.shared.state.receivers.fetch_sub(1, Relaxed);
-        if self.ticket.is_some() {
-            self.shared.state.unregister(self.ticket);
+        if let Some(ticket) = &self.ticket {
+            self.shared.state.unregister(ticket);
         }
     }
 }
@@ -244,7 +246,7 @@ mod tests {
         assert!(timeout(Duration::from_secs(1), &mut waiting).await.is_err());
         drop(old);
         assert!((0..100).all(|_| sender.subscribe().changed().now_or_never().is_none()));
-        assert_eq!(sender.0.state.waiters.lock().wakers.len(), 1);
+        assert_eq!(sender.0.state.wakers.lock().len(), 1);
         sender.send(2).unwrap();
         timeout(Duration::from_secs(1), waiting).await.unwrap().unwrap().unwrap();
     }
