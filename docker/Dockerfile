@@ -104,7 +104,7 @@ VOLUME ["/data"]
 EXPOSE 8080 6379 7000 9100
 STOPSIGNAL SIGTERM
 # Over the listener for probes, which has places of its own.
-HEALTHCHECK --interval=5s --timeout=3s --start-period=60s --retries=5 \
+HEALTHCHECK --interval=5s --timeout=3s --start-period=10m --retries=5 \
     CMD ["/usr/local/bin/kvorum", "healthcheck", "--url", "http://127.0.0.1:9100"]
 ENTRYPOINT ["/usr/local/bin/kvorum"]
 CMD ["serve"]

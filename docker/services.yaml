@@ -40,6 +40,8 @@ services:
     # Not every engine preserves the check of an image.
     healthcheck:
       <<: *check
+      # A store of several gigabytes takes minutes to load.
+      start_period: 10m
       test: [CMD, /usr/local/bin/kvorum, healthcheck, --url, "http://127.0.0.1:9100"]
     # An older image ignores the spellings without `__`, so a rollback works. Variables override the flags of Redis, so
     # limits and policies do not belong here.

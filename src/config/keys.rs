@@ -307,7 +307,11 @@ const AFTER_STORE: &[Key] = &[
         "`always` syncs the WAL before acknowledging a write; `interval` syncs every `wal.interval_ms`, so a power failure can lose the writes of that interval and of up to one more second",
     ),
     key("wal.interval_ms", "100", "Sync interval when `wal.durability = interval`"),
-    key("wal.segment_bytes", "64MiB", "WAL segment size; by default smaller for a small store"),
+    key(
+        "wal.segment_bytes",
+        "64MiB",
+        "WAL segment size; by default smaller for a small store, and larger for one of several gigabytes",
+    ),
     key("wal.cache_bytes", "16MiB", "Cache size for recent log entries; by default smaller on a small node"),
     key(
         "wal.keep_bytes",
@@ -317,7 +321,7 @@ const AFTER_STORE: &[Key] = &[
     key(
         "snapshot.every_bytes",
         "512MiB",
-        "Take a snapshot after this many WAL bytes; on a small disk, after 1/16 of the disk or the size of the store, whichever is larger; by default sooner on a small single server",
+        "Take a snapshot after this many WAL bytes; on a small disk, after 1/16 of the disk or the size of the store, whichever is larger; by default sooner on a small single server, and later for a large store with enough free disk space",
     ),
     key(
         "snapshot.every_entries",

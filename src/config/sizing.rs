@@ -6,7 +6,7 @@ use super::load::Loaded;
 use super::memory::Container;
 use super::origin::Origin;
 use super::settings::Config;
-use crate::disk::{Disk, Real, is_tmpfs};
+use crate::disk::{Disk, Real, Space, is_tmpfs};
 use crate::sizing::{Configured, Load, Sizing};
 use crate::text::parse_size;
 
@@ -49,8 +49,9 @@ impl Loaded {
 /// Adds the file system of a data directory, which need not exist yet.
 pub(crate) fn place_sizing(sizing: Sizing, data_dir: &Path) -> Sizing {
     let dir = data_dir.ancestors().find(|dir| Real.exists(dir).unwrap_or(false)).unwrap_or(Path::new("."));
-    Sizing { is_on_tmpfs: is_tmpfs(dir), ..sizing }
-        .on_disk(Real.space(dir).map_or(0, |space| space.size_bytes))
+    let space = Real.space(dir).unwrap_or(Space { size_bytes: 0, free_bytes: 0 });
+    Sizing { is_on_tmpfs: is_tmpfs(dir), log_space_bytes: space.free_bytes, ..sizing }
+        .on_disk(space.size_bytes)
 }
 
 pub(crate) fn available_cores() -> usize {

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use super::member::check_address;
-use crate::sizing::{MAX_EVERY_BYTES, MAX_EVERY_ENTRIES, MAX_SIDE_BUFFER_BYTES};
+use crate::sizing::{BASE_EVERY_BYTES, MAX_EVERY_ENTRIES, MAX_SIDE_BUFFER_BYTES};
 
 /// Most founders of a cluster. Their ids are 1, 2, 3 and so on. Later ids are higher than this.
 pub(crate) const FOUNDERS_MAX: u64 = 31;
@@ -158,7 +158,7 @@ pub struct SnapshotConfig {
 impl Default for SnapshotConfig {
     fn default() -> SnapshotConfig {
         SnapshotConfig {
-            every_bytes: MAX_EVERY_BYTES,
+            every_bytes: BASE_EVERY_BYTES,
             every_entries: MAX_EVERY_ENTRIES,
             every_s: 3_600,
             side_buffer_bytes: MAX_SIDE_BUFFER_BYTES,

@@ -9,13 +9,16 @@
 //! ```
 //!
 //! A node keeps a longer log for lagging members, for an undo window, and after a flush.
+//!
+//! The interval between snapshots grows with the data, so that the share of a write in them stays the same. Above
+//! [`BASE_EVERY_BYTES`], it takes only disk space that nothing else needs.
 
 use super::inputs::{Load, MIB, Sizing};
 use super::memory::resident_store_bytes;
 
 pub(crate) const MAX_SEGMENT_BYTES: u64 = 64 * MIB;
 pub(crate) const MAX_KEEP_BYTES: u64 = 256 * MIB;
-pub(crate) const MAX_EVERY_BYTES: u64 = 512 * MIB;
+pub(crate) const BASE_EVERY_BYTES: u64 = 512 * MIB;
 pub(crate) const MAX_EVERY_ENTRIES: u64 = 1_000_000;
 
 /// A segment holds at least a full round, beside the reserve of the log.
@@ -25,6 +28,12 @@ const MIN_EVERY_ENTRIES: u64 = 1 << 15;
 /// A new segment takes several syncs, first at the leader and then at its followers. On slow disks, shorter segments
 /// would end before the next one is ready.
 const MIN_MEMBER_SEGMENT_BYTES: u64 = 16 * MIB;
+
+/// The share of the log in the file descriptors that connections cannot take.
+const MAX_SEGMENTS: u64 = 128;
+
+/// Segments grow up to this size if a long interval would need more of them.
+const MAX_LONG_SEGMENT_BYTES: u64 = 1 << 30;
 
 /// The memory of an entry in the index of the log.
 const INDEX_ENTRY_BYTES: u64 = 32;
@@ -49,6 +58,8 @@ pub(crate) struct DiskSizes {
     /// The log that stays for lagging members, whichever is less.
     pub(crate) keep_bytes: u64,
     pub(crate) keep_entries: u64,
+    /// The maximum log that stays for a member which catches up from a snapshot.
+    pub(crate) catch_up_bytes: u64,
     /// Above this, writers slow down for the snapshot that shortens the log.
     pub(crate) max_log_bytes: Option<u64>,
     /// Above this, the segments are left from a larger load or configuration, and the node frees them.
@@ -68,23 +79,30 @@ impl Sizing {
         let has_long_log = self.has_long_log() || load.has_flush;
         // A small store under heavy writes takes about ten snapshots a second at most.
         let data_bytes = load.data_bytes.max(load.log_bytes_per_s / 8);
-        let interval = if has_long_log {
-            MAX_EVERY_BYTES
+        let wanted_interval = if has_long_log {
+            (data_bytes / 4 * 5).max(BASE_EVERY_BYTES)
         } else {
-            (data_bytes / 4 * 3).clamp(MIN_SEGMENT_BYTES, MAX_EVERY_BYTES)
+            (data_bytes / 4 * 3).max(MIN_SEGMENT_BYTES)
         };
+        // A log holds up to three intervals.
+        let interval =
+            wanted_interval.min((self.spare_log_bytes(3 * load.data_bytes) / 3).max(BASE_EVERY_BYTES));
         // On a disk, a snapshot is not worth its writes before the log is as long as the store.
         let max_interval =
             if self.is_on_tmpfs { self.log_share() } else { self.log_share().max(load.data_bytes) };
         let every_bytes = configured.every_bytes.unwrap_or(interval).min(max_interval);
         // Each segment takes a file descriptor, so a long log has long segments.
-        let segment_bytes =
-            self.segment_bytes((data_bytes / 16).max(load.log_bytes / if has_long_log { 8 } else { 48 }));
+        let long_segment_bytes = (3 * interval.min(every_bytes) / MAX_SEGMENTS).next_power_of_two();
+        let segment_bytes = if long_segment_bytes > MAX_SEGMENT_BYTES {
+            configured.segment_bytes.unwrap_or(long_segment_bytes)
+        } else {
+            self.segment_bytes((data_bytes / 16).max(load.log_bytes / if has_long_log { 8 } else { 48 }))
+        };
         let memory = if has_long_log { self.container() } else { self.scale_bytes(load.max_bytes) };
         // The index holds two intervals.
         let index_bytes = memory / if load.has_flush { 8 } else { 32 };
         let every_entries = (index_bytes / INDEX_ENTRY_BYTES).clamp(MIN_EVERY_ENTRIES, MAX_EVERY_ENTRIES);
-        let is_bounded = interval < MAX_EVERY_BYTES;
+        let is_bounded = !has_long_log && interval == wanted_interval;
         DiskSizes {
             segment_bytes,
             every_bytes,
@@ -96,9 +114,22 @@ impl Sizing {
             keep_entries: configured
                 .keep_bytes
                 .map_or(self.container() / 16 / INDEX_ENTRY_BYTES, |_| u64::MAX),
+            catch_up_bytes: self
+                .spare_log_bytes(snapshot_space_bytes(load.data_bytes))
+                .min(MAX_SEGMENTS * segment_bytes),
             max_log_bytes: (is_bounded || self.is_on_tmpfs).then(|| 3 * every_bytes + segment_bytes),
             max_segment_files_bytes: is_bounded.then(|| 3 * every_bytes + 4 * segment_bytes),
         }
+    }
+
+    /// The size to which the log may grow, if further snapshots take `snapshot_bytes`. The other half of the space is for
+    /// the rest of the machine, such as the other nodes of a Compose cluster.
+    fn spare_log_bytes(&self, snapshot_bytes: u64) -> u64 {
+        if self.is_on_tmpfs {
+            return 0;
+        }
+        let file_bytes = MAX_SEGMENTS * self.configured.segment_bytes.unwrap_or(MAX_LONG_SEGMENT_BYTES);
+        (self.log_space_bytes.saturating_sub(snapshot_bytes) / 2).min(file_bytes)
     }
 
     /// The reserve of a store of `store_bytes`. A single server counts on the space of its older snapshots. A member also
@@ -146,7 +177,7 @@ impl Sizing {
     fn store_within(&self, bytes: u64, other_bytes_per_mib: u64) -> u64 {
         let window = if self.has_undo_window { self.undo_bytes() } else { 0 };
         let log =
-            3 * self.log_share().min(MAX_EVERY_BYTES) + 3 * self.segment_bytes(MAX_SEGMENT_BYTES) + window;
+            3 * self.log_share().min(BASE_EVERY_BYTES) + 3 * self.segment_bytes(MAX_SEGMENT_BYTES) + window;
         // Two snapshots, an unfinished snapshot or dump, and the reserve.
         let bytes_per_mib = (3 + self.redis_copies) * MIB + MIB / 2 + other_bytes_per_mib;
         (bytes.saturating_sub(log) / bytes_per_mib).max(1) * MIB
@@ -196,4 +227,67 @@ pub(crate) fn snapshot_space_bytes(bytes: u64) -> u64 {
 /// The free space at which a full disk takes writes again. It leaves out the two segments that a log always has.
 pub(crate) fn log_headroom_bytes(disk_bytes: u64, segment_bytes: u64) -> u64 {
     MAX_HEADROOM_BYTES.min((disk_bytes.saturating_sub(2 * segment_bytes) / 5 * 2).max(disk_bytes / 8))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const GIB: u64 = 1 << 30;
+
+    fn member(disk_bytes: u64, log_space_bytes: u64) -> Sizing {
+        Sizing { has_peers: true, log_space_bytes, ..Sizing::default() }.on_disk(disk_bytes)
+    }
+
+    fn interval(sizing: Sizing, data_bytes: u64) -> u64 {
+        sizing.disk_sizes(&Load { data_bytes, ..Load::default() }).every_bytes
+    }
+
+    #[test]
+    fn the_interval_grows_with_the_data() {
+        let member = member(1_000 * GIB, 900 * GIB);
+        assert_eq!(
+            [400 * MIB, 4 * GIB, 32 * GIB].map(|data| interval(member, data)),
+            [512 * MIB, 5 * GIB, 40 * GIB]
+        );
+        let single = Sizing { has_peers: false, ..member };
+        assert_eq!([400 * MIB, 4 * GIB].map(|data| interval(single, data)), [300 * MIB, 3 * GIB]);
+    }
+
+    #[test]
+    fn a_long_interval_takes_only_spare_resources() {
+        let roomy = member(1_000 * GIB, 900 * GIB);
+        assert_eq!(interval(Sizing { log_space_bytes: 10 * GIB, ..roomy }, 4 * GIB), 512 * MIB);
+        assert_eq!(interval(Sizing { is_on_tmpfs: true, ..roomy }, 4 * GIB), 512 * MIB);
+        for data_bytes in [GIB, 4 * GIB, 200 * GIB] {
+            let sizes = roomy.disk_sizes(&Load { data_bytes, ..Load::default() });
+            assert!(
+                3 * sizes.every_bytes / sizes.segment_bytes <= 128 && sizes.segment_bytes <= GIB,
+                "{sizes:?}"
+            );
+        }
+    }
+
+    /// Goal: the 16 GiB that the guide gives a node with 4 GiB of data suffice, also if nodes share a file system.
+    #[test]
+    fn the_sizes_of_the_guide_hold() {
+        let data = 4 * GIB;
+        for nodes in [1, 3] {
+            let disk = nodes * 16 * GIB;
+            // Each node has two snapshots, the log between them, and the log since the newer one.
+            let mut older = 0;
+            let mut newer = 0;
+            for _ in 0..1_000 {
+                newer += 64 * MIB;
+                let free = disk - nodes * (2 * data + older + newer);
+                if newer >= interval(member(disk, free + older + newer), data) {
+                    assert!(
+                        free >= nodes * data + GIB,
+                        "{nodes} nodes have {free} bytes for their snapshots"
+                    );
+                    older = std::mem::take(&mut newer);
+                }
+            }
+        }
+    }
 }

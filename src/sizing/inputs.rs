@@ -9,6 +9,8 @@ pub(crate) struct Sizing {
     pub(crate) container_bytes: Option<u64>,
     /// The size of the file system of the data directory.
     pub(crate) disk_bytes: Option<u64>,
+    /// The free space of that file system, plus the size of the log; 0 if unknown.
+    pub(crate) log_space_bytes: u64,
     pub(crate) is_on_tmpfs: bool,
     /// The number of copies of the data in the files of Redis.
     pub(crate) redis_copies: u64,

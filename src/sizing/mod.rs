@@ -5,8 +5,8 @@
 //! Sizing + samples of the resident memory -----------------------------------------> Capacity
 //! ```
 //!
-//! A configured value wins. The default of each setting is its maximum, which a large node gets. This module only
-//! computes, and none of its results is replicated.
+//! A configured value wins. The default of each setting is its maximum, except that the log of a large store grows further.
+//! This module only computes, and none of its results is replicated.
 
 mod capacity;
 mod disk;
@@ -15,7 +15,7 @@ mod memory;
 
 pub(crate) use capacity::{Capacity, Estimate, MemoryUse};
 pub(crate) use disk::{
-    DiskSizes, MAX_EVERY_BYTES, MAX_EVERY_ENTRIES, MAX_KEEP_BYTES, MAX_SEGMENT_BYTES, log_headroom_bytes,
+    BASE_EVERY_BYTES, DiskSizes, MAX_EVERY_ENTRIES, MAX_KEEP_BYTES, MAX_SEGMENT_BYTES, log_headroom_bytes,
     snapshot_space_bytes,
 };
 pub(crate) use inputs::{Configured, Load, Sizing};

@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use parking_lot::Mutex;
 
-use crate::disk::Disk;
+use crate::disk::{Disk, Space};
 use crate::sizing::log_headroom_bytes;
 
 use super::admission::{self, Admission, Urgency};
@@ -343,7 +343,12 @@ impl Wal {
 
     /// The size of the disk that holds the log; 0 if it is not known.
     pub fn disk_bytes(&self) -> u64 {
-        self.handle.disk.space(&self.handle.dir).map_or(0, |space| space.size_bytes)
+        self.disk_space().size_bytes
+    }
+
+    /// The size and the free space of that disk; both 0 if they are not known.
+    pub(crate) fn disk_space(&self) -> Space {
+        self.handle.disk.space(&self.handle.dir).unwrap_or(Space { size_bytes: 0, free_bytes: 0 })
     }
 
     /// The free space with which the log can go on.

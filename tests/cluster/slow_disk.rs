@@ -4,6 +4,8 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
+use kvorum::disk::{Disk, Real};
+
 use super::load::{Load, nothing_is_lost};
 use crate::harness::cluster::{Cluster, cluster, id, leader_of, one_history, settled, term};
 use crate::harness::http::Connection;
@@ -231,4 +233,37 @@ fn large_writes_outlast_the_segments_of_slow_disks() {
         }
     });
     assert!(nodes[0].metric("kvorum_wal_segments") >= 4.0);
+}
+
+/// Goal: the leader keeps the log for a member whose install outlasts several snapshots, and purges it afterwards.
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs LD_PRELOAD")]
+fn a_slow_member_catches_up_with_one_snapshot() {
+    let settings = [("snapshot.every_entries", "1"), ("wal.keep_bytes", "0"), ("wal.segment_bytes", "1MiB")];
+    let Slow { places, disks, mut nodes } = start_on(Cluster::of(3, 3).with_all(&settings));
+    let slow = (leader_of(&nodes) + 1) % 3;
+    nodes.remove(slow).kill();
+    let leader = &nodes[leader_of(&nodes)];
+    let index = |name: &str| leader.get("/v1/stats").json()["raft"][name].as_u64().expect("an index");
+    let take_snapshots = |count| {
+        for _ in 0..count {
+            (0..3).for_each(|_| assert!(leader.put("/v1/kv/k", &[7; 500 << 10]).status < 300));
+            let applied = index("applied_index");
+            eventually("a snapshot", || (index("snapshot_index") >= applied).then_some(()));
+        }
+    };
+    take_snapshots(3);
+    disks[slow].take(Duration::from_millis(500));
+    let starting = places.try_begin_with(slow, &shim::variables(Some(&disks[slow]), &[]));
+    let unfinished = places.path(slow).join("snapshots/unfinished-0.tmp");
+    eventually("it receives a snapshot", || Real.exists(&unfinished).unwrap().then_some(()));
+    disks[slow].take(Duration::from_secs(6));
+    take_snapshots(4);
+    disks[slow].take(Duration::ZERO);
+    let mut member = starting.join().expect("no panic").expect("it starts");
+    eventually("it has caught up", || (member.get("/v1/kv/k").status == 200).then_some(()));
+    assert_eq!(member.said().matches("this node receives a snapshot").count(), 1);
+    let end = index("applied_index");
+    take_snapshots(3);
+    eventually("the log is purged", || (index("purged_index") >= end).then_some(()));
 }

@@ -23,6 +23,10 @@ const LOG_INTERVAL: Duration = Duration::from_secs(60);
 /// How long compaction waits for openraft and the log on disk to finish their part.
 const FOLLOW_UP: Duration = Duration::from_secs(60);
 
+/// The log no longer stays for a member that catches up once it has not responded for this long. It is silent while
+/// it loads its snapshot.
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(600);
+
 impl Group {
     /// Takes a snapshot, and purges the log up to the oldest one that is kept. So an older one can
     /// always replace the newest. If there is no older one, only the whole log can replace it, and nothing is
@@ -35,12 +39,12 @@ impl Group {
             return Ok(());
         };
         let sizes = self.disk_sizes();
-        let keep_from = self
-            .log
-            .index_behind(sizes.keep_bytes)
-            .unwrap_or(0)
-            .max(index.saturating_sub(sizes.keep_entries));
-        self.purge(older.min(keep_from).min(index)).await
+        let behind =
+            |bytes| self.log.index_behind(bytes).unwrap_or(0).max(index.saturating_sub(sizes.keep_entries));
+        // Without these entries, the member would need another snapshot as soon as it has loaded one.
+        let needed = self.leader.roster.catch_up_index(index, CATCH_UP_TIMEOUT);
+        let needed = needed.filter(|needed| *needed >= behind(sizes.catch_up_bytes));
+        self.purge(older.min(behind(sizes.keep_bytes)).min(needed.unwrap_or(index))).await
     }
 
     /// Takes a snapshot now, starts a new log segment, and purges the log up to the snapshot.

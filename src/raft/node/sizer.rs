@@ -67,7 +67,9 @@ impl Sizer {
                 / (now - state.measured_at).as_millis() as u64;
             state.appended_bytes = log.appended_bytes;
             state.measured_at = now;
-            state.sizing = state.sizing.on_disk(wal.disk_bytes());
+            let space = wal.disk_space();
+            state.sizing = state.sizing.on_disk(space.size_bytes);
+            state.sizing.log_space_bytes = space.free_bytes.saturating_add(log.bytes);
         }
         if now >= state.window_end {
             state.peaks = [state.peaks[1], 0];

@@ -334,6 +334,7 @@ impl RaftNetworkV2<TypeConfig> for PeerNetwork {
             ready = self.ready_for_snapshot(index, bytes) => ready.map_err(failed)?,
             closed = &mut cancel => return Err(StreamingError::Closed(closed)),
         }
+        self.roster.begin_catch_up(self.id, index);
         let opened = self.snapshots.send(&snapshot.snapshot).await;
         let installed = match opened {
             Err(error) => Err(CallError::Unsent(format!("it cannot be read: {error}"))),
@@ -354,6 +355,7 @@ impl RaftNetworkV2<TypeConfig> for PeerNetwork {
                     tracing::warn!(to = self.id, bytes, %error, "a member has not installed a snapshot");
                 }
                 self.backoff().failed(&error);
+                self.roster.abort_catch_up(self.id);
                 self.snapshots.verify_current();
                 Err(failed(error).into())
             }

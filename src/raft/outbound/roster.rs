@@ -38,6 +38,8 @@ struct Inner {
     followed: Mutex<BTreeMap<u64, Heartbeat>>,
     /// For each member the last entry that it acknowledged to this node as leader, and the term.
     acknowledged: Mutex<BTreeMap<u64, Acknowledged>>,
+    /// The members that catch up from a snapshot of this node, each with the last index of that snapshot.
+    snapshots: Mutex<BTreeMap<u64, u64>>,
     /// The present leader, this node or another one, has lost its quorum.
     quorum_lost: AtomicBool,
     are_heartbeats_paused: AtomicBool,
@@ -125,6 +127,7 @@ impl Roster {
             disks,
             followed,
             acknowledged,
+            snapshots: Mutex::default(),
             quorum_lost: AtomicBool::new(false),
             are_heartbeats_paused: AtomicBool::new(false),
             backoff,
@@ -261,11 +264,34 @@ impl Roster {
         }
     }
 
+    /// Records that a member gets the snapshot that ends at `index`.
+    pub(super) fn begin_catch_up(&self, id: u64, index: u64) {
+        self.0.snapshots.lock().insert(id, index);
+    }
+
+    pub(super) fn abort_catch_up(&self, id: u64) {
+        self.0.snapshots.lock().remove(&id);
+    }
+
+    /// The lowest index from which a member that has got a snapshot goes on. A member counts until it has passed
+    /// `newest`, or has not responded for `timeout`.
+    pub(crate) fn catch_up_index(&self, newest: u64, timeout: Duration) -> Option<u64> {
+        let mut snapshots = self.0.snapshots.lock();
+        snapshots.retain(|id, index| {
+            *index = self.0.acknowledged.lock().get(id).map_or(*index, |known| known.index.max(*index));
+            self.last_answer(*id).is_some_and(|at| at.elapsed() < timeout) && *index <= newest
+        });
+        snapshots.values().min().copied()
+    }
+
     /// This node, and the members that have acknowledged the entry at `index` to it as the leader of `term`.
     pub(super) fn holders(&self, term: u64, index: u64) -> BTreeSet<u64> {
         let acknowledged = self.0.acknowledged.lock();
         let others = acknowledged.iter().filter(|(_, known)| known.term == term && known.index >= index);
-        others.map(|(id, _)| *id).chain([self.0.me.node]).collect()
+        // `collect` would sort them in a vector first.
+        let mut holders = BTreeSet::new();
+        holders.extend(others.map(|(id, _)| *id).chain([self.0.me.node]));
+        holders
     }
 
     /// Records that a member lacks the entry at `index`. If it had acknowledged that entry in `term`, its
