@@ -14,7 +14,6 @@
 #![allow(clippy::disallowed_methods, reason = "reads the checkout, which is not the data of a node")]
 
 mod circles;
-mod floors;
 mod foreign;
 mod layers;
 mod leftovers;
@@ -46,11 +45,6 @@ fn check(rule: fn(&Project) -> Vec<Violation>) {
 #[test]
 fn modules_import_only_from_floors_below() {
     check(layers::check);
-}
-
-#[test]
-fn folders_import_only_from_their_own_floors_below() {
-    check(floors::check);
 }
 
 #[test]

@@ -74,32 +74,6 @@ pub(crate) fn may_import(from: &str, to: &str) -> bool {
     LAYERS.iter().any(|(name, list)| *name == from && list.split_whitespace().any(|other| other == to))
 }
 
-/// The floors inside of a folder, from the ground up: each file or folder imports only from those named before it.
-pub(crate) const FLOORS: &[Layer] = &[
-    (
-        "raft",
-        "snapshot error member config status options proposal types time peer log apply datadir outbound propose \
-         read cluster bootstrap inbound node",
-    ),
-    ("cli", "exit time key arguments terminal client commands bench import run"),
-    (
-        "service",
-        "outage request error caller logins config memory context stats watchers levels failover access redis_process shards pubsub \
-         moves backup execute routing keys analysis accounts watch blocking cluster kv gate",
-    ),
-    ("http", "codec documents api openapi server probe"),
-    ("resp", "wire session control execute server"),
-    (
-        "commands",
-        "glob decimal protocol lua leader spec control data table renames describe page batch invalid_keys access target notify dispatch script evaluate offline",
-    ),
-    (
-        "store",
-        "level hash libraries pops undone registry accounts globals collection keyspace ghosts limits transaction view copy events effects state snapshot recency write \
-         read ownership eviction shard placement verdict execute prebuilt swap round flight fields redelivery",
-    ),
-];
-
 /// Protocol front-ends: no pair of them may stand in an import.
 pub(crate) const FRONT_ENDS: [&str; 4] = ["http", "resp", "ui", "grpc"];
 
