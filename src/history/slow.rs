@@ -22,6 +22,8 @@ pub(crate) struct SlowDetails {
     pub(crate) key: Option<Key>,
     /// `None` without a login.
     pub(crate) user: Option<String>,
+    /// The label of the user's token, if the request came with one.
+    pub(crate) token: Option<String>,
     pub(crate) address: Option<IpAddr>,
 }
 

@@ -359,8 +359,12 @@ def collections_are_edited(pages, cluster):
 
     client.hset("user", mapping={f"field {number}": number for number in range(40)})
     page = pages.open("/keys?database=2&key=user", java_script_enabled=False)
-    page.get_by_label("Exact field").fill("field 39")
-    page.get_by_role("button", name="Open").click()
+    for pattern, count in (("*9", 4), ("none*", 0), ("", 25), ("field 3*", 11)):
+        page.get_by_label("Name or pattern").fill(pattern)
+        _press(page, "Find", 303)
+        expect(page.locator(".elements tbody tr")).to_have_count(count)
+    page.get_by_label("Name or pattern").fill("field 39")
+    _press(page, "Find", 303)
     page.get_by_label("Value", exact=True).fill("two\nlines")
     _press(page, "Save", 303)
     assert client.hget("user", "field 39") == "two\nlines"
@@ -396,7 +400,7 @@ def what_is_typed_stays(pages, cluster):
     for key in ("draft", "undone"):
         cluster.put(key, "old", ttl_ms=3_000_000)
     undo = pages.open("/keys?key=undone")
-    _press(undo, "Delete", 200)
+    _press(undo, "Delete key", 200)
     page = pages.open("/keys")
     page.get_by_role("link", name="draft").click()
     value = page.get_by_label("Value", exact=True)
@@ -435,7 +439,7 @@ def deleting_can_be_taken_back(pages, cluster):
     """A deleted key is put back; all keys of a prefix go after a count."""
     _sessions(cluster)
     page = pages.open("/keys?prefix=session:&key=session:3")
-    _press(page, "Delete", 200)
+    _press(page, "Delete key", 200)
     expect(page.locator(".gone .what")).to_contain_text("was deleted")
     assert cluster.ask(1, "GET", "/v1/kv/session:3")[0] == 404
     _press(page, "Restore", 303)
@@ -541,9 +545,14 @@ def any_node_describes_the_cluster(pages, cluster):
         page.get_by_role("button", name="Filter").click()
         expect(page.locator("tbody tr", has_text=f"{text}2")).to_have_count(0)
         expect(page.locator("tbody tr").first).to_contain_text(names[1])
+    page.goto(cluster.url(0) + "/cluster")
+    expect(page.locator("#nodes [data-label=Version]")).to_have_text([re.compile(r"^\d+\.\d+\.\d+ level")] * 3)
     page.goto(cluster.url(0) + "/docs")
     page.get_by_placeholder("Filter operations").fill("/incr")
     expect(page.locator(".opblock")).to_have_count(1)
+    page.locator(".opblock-summary").click()
+    expect(page.locator(".response[data-code='400']")).to_contain_text("invalid-argument")
+    expect(page.locator(".response[data-code='503'] .example")).to_have_count(0)
     page.locator(".auth-wrapper .authorize").click()
     expect(page.locator(".modal-ux input")).to_have_count(1)
     expect(page.locator(".modal-ux").get_by_role("link", name="log in")).to_have_attribute("href", cluster.url(0) + "/login")
@@ -576,7 +585,7 @@ def without_scripts(pages, cluster):
     assert cluster.ask(1, "GET", "/v1/kv/plain")[1] == b"two\nlines"
     page.get_by_role("button", name="Dark theme").click()
     assert page.locator("html").get_attribute("data-theme") == "dark"
-    page.get_by_role("button", name="Delete", exact=True).click()
+    page.get_by_role("button", name="Delete key", exact=True).click()
     expect(page.locator(".gone .what")).to_contain_text("was deleted")
     page.get_by_role("link", name="Stats").click()
     expect(page.locator(".chart table").first).to_be_visible()
@@ -657,15 +666,15 @@ def stats_cover_the_cluster(pages, cluster):
     expect(page.locator("#unresponsive")).to_be_hidden()
     names = [f"127.0.0.1:{port}" for port in cluster.peers]
     page.get_by_role("link", name=names[2]).click()
-    expect(tile("Hit ratio").locator(".note")).to_have_text("8 hits in all")
+    expect(tile("Hit ratio").locator(".note")).to_contain_text("· 8 hits in all")
     cluster.ask(1, "GET", "/v1/kv/k")
     cluster.ask(2, "GET", "/v1/kv/k")
-    expect(tile("Hit ratio").locator(".note")).to_have_text("9 hits in all")
+    expect(tile("Hit ratio").locator(".note")).to_contain_text("· 9 hits in all")
     page.get_by_role("link", name="All nodes").click()
-    expect(tile("Hit ratio").locator(".note")).to_have_text("40 hits in all")
+    expect(tile("Hit ratio").locator(".note")).to_contain_text("· 40 hits in all")
     cluster.processes[1].send_signal(signal.SIGSTOP)
     expect(page.locator("#unresponsive")).to_contain_text(f"{names[1]} does not respond")
-    expect(tile("Hit ratio").locator(".note")).to_have_text("9 hits in all")
+    expect(tile("Hit ratio").locator(".note")).to_contain_text("· 9 hits in all")
     expect(pages.open("/stats", java_script_enabled=False).locator("#unresponsive")).to_contain_text(names[1])
     cluster.processes[1].send_signal(signal.SIGCONT)
     expect(page.locator("#unresponsive")).to_be_hidden()

@@ -97,7 +97,14 @@ fn status(server: &Server) -> Result<Exit, Failure> {
         ("commit index", format!("{} of {}", cluster["commit_index"], cluster["last_log_index"])),
         ("state hash", hash),
     ];
-    let backups = backup_failure.map(|reason| ("backups", format!("failing: {reason}")));
+    let backups = match (backup_failure, cluster["backup_current_at"].as_u64()) {
+        (Some(reason), _) => Some(("backups", format!("failing: {reason}"))),
+        // To a script, this row means a failure.
+        (None, Some(at)) if output::is_terminal() => {
+            Some(("backups", format!("current at {}", output::date(at))))
+        }
+        (None, _) => None,
+    };
     let warnings = figures::member_warnings(&cluster).map(|warning| ("warning", warning));
     let rows = rows.into_iter().chain(backups).chain(warnings).map(|(name, value)| (name.to_owned(), value));
     output::table(&rows.collect::<Vec<_>>())?;

@@ -39,7 +39,9 @@ impl Cluster {
         let (view, latencies) = kv.members.cluster_with_latencies(&caller.principal).await?;
         let redis_address = kv.members.redis_address(view.node.node).filter(|address| !address.is_empty());
         let shards = kv.resharding.several_shards();
-        Ok(Encoded(coding, ClusterBody::new(view, &latencies, shards, redis_address, kv.backups.failure())))
+        let backup_at = kv.backups.scheduled().and_then(|status| status.current_at).map(|at| at.0);
+        let body = ClusterBody::new(view, &latencies, shards, redis_address, kv.backups.failure(), backup_at);
+        Ok(Encoded(coding, body))
     }
 
     /// Add a member

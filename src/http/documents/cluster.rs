@@ -56,6 +56,9 @@ pub(crate) struct ClusterBody {
     /// Reason why scheduled backups fail. Absent if they work, or if there is no schedule.
     #[oai(skip_serializing_if_is_none)]
     backup_failure: Option<String>,
+    /// Time at which the newest scheduled backup was last current, in Unix milliseconds. Absent if this node knows none.
+    #[oai(skip_serializing_if_is_none)]
+    backup_current_at: Option<u64>,
 }
 
 /// Hash of the replicated state at a log index.
@@ -112,6 +115,7 @@ impl ClusterBody {
         shards: Option<ShardsView>,
         redis_address: Option<String>,
         backup_failure: Option<String>,
+        backup_current_at: Option<u64>,
     ) -> ClusterBody {
         let ClusterView { node, cluster } = view;
         let leader = node.leader.map(|leader| leader.0);
@@ -139,6 +143,7 @@ impl ClusterBody {
             redis_address,
             shards: shards.map(ShardTotals::from),
             backup_failure,
+            backup_current_at,
         }
     }
 }

@@ -165,7 +165,7 @@ struct SlowItem {
 impl From<Vec<(Slow, Option<SlowDetails>)>> for SlowBody {
     fn from(slow: Vec<(Slow, Option<SlowDetails>)>) -> SlowBody {
         let item = |(slow, details): (Slow, Option<SlowDetails>)| {
-            let SlowDetails { key, user, address } = details.unwrap_or_default();
+            let SlowDetails { key, user, address, .. } = details.unwrap_or_default();
             let database = key.as_ref().map(|key| key.database().number());
             let (key, key_base64) = key.map_or((None, None), |key| text_or_base64(key.as_bytes()));
             SlowItem {

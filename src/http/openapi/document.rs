@@ -22,7 +22,8 @@ use crate::service::{Code, Consistency, Error, Gone, Removal};
 /// The description at the head of the document. It is short, so that the first screen of the page shows operations.
 const DESCRIPTION: &str = include_str!("description.md");
 
-/// Tightens the header of the page. The id outranks the rules of Swagger UI, which follow these.
+/// Tightens the header of the page. The id outranks the rules of Swagger UI, which follow these. Swagger UI has no dark
+/// theme, so that inverts all but the code, which is dark already.
 const STYLE: &str = "\
     #ui .info { margin: 16px 0 0 }\
     #ui .info .title { font-size: 28px }\
@@ -30,7 +31,9 @@ const STYLE: &str = "\
     #ui .scheme-container { margin: 0; padding: 0; box-shadow: none }\
     #ui .filter .operation-filter-input { margin: 8px 0 0; height: 34px }\
     @media (min-width: 700px) { #ui .filter-container { height: 0 }\
-    #ui .filter .operation-filter-input { display: block; position: relative; top: -42px; width: 320px } }";
+    #ui .filter .operation-filter-input { display: block; position: relative; top: -42px; width: 320px } }\
+    @media (prefers-color-scheme: dark) { html { background: #fff; filter: invert(.92) hue-rotate(180deg) }\
+    #ui pre.microlight { filter: invert(1) hue-rotate(180deg) } }";
 
 /// The call that starts Swagger UI in poem-openapi's page.
 const START: &str = "    SwaggerUIBundle({";

@@ -22,6 +22,16 @@
     prefer(key.get.responses["200"], "application/json");
     prefer(key.head.responses["200"], "application/json");
 
+    // All errors have one form, so only the first of an operation shows it.
+    for (const operation of Object.values(spec.paths).flatMap(Object.values)) {
+        const errors = Object.values(operation.responses ?? {}).filter((response) =>
+            Object.keys(response.content ?? {}).some((type) => type.startsWith("application/problem+json")));
+        for (const response of errors.slice(1)) {
+            delete response.content;
+            delete response.headers;
+        }
+    }
+
     // The examples of these writes touch only example keys. Every other write asks first.
     const harmless = /^\/v1\/(kv\/.+|batch|command|auth\/login)$/;
     const confirmChange = (request) => {

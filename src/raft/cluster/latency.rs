@@ -30,6 +30,9 @@ pub(crate) struct Latency {
     pub(crate) is_slow: bool,
     /// Names what needs attention, such as a slow disk or link.
     pub(crate) warning: Option<String>,
+    /// Members before version 0.5 report neither their version nor their memory.
+    pub(crate) version: Option<String>,
+    pub(crate) resident_bytes: Option<u64>,
 }
 
 impl Members {
@@ -37,7 +40,12 @@ impl Members {
     pub(super) fn check_member(&self, member: &MemberOverview) -> Latency {
         let latency = self.check_latency(member.sync_us, member.round_trip_us);
         let files = member.has_foreign_files.then(|| FOREIGN_FILES.to_owned());
-        Latency { warning: joined([latency.warning, files, self.check_memory(member)]), ..latency }
+        Latency {
+            warning: joined([latency.warning, files, self.check_memory(member)]),
+            version: member.version.clone(),
+            resident_bytes: member.resident_bytes,
+            ..latency
+        }
     }
 
     /// Compares the container of a member with the store and its limit.
@@ -88,7 +96,7 @@ impl Members {
             ),
         ];
         let warning = joined(warnings);
-        Latency { sync_us, round_trip_us, is_slow: warning.is_some(), warning }
+        Latency { sync_us, round_trip_us, is_slow: warning.is_some(), warning, ..Latency::default() }
     }
 
     /// Whether a member stores no entries because of its disk. It still responds to heartbeats.

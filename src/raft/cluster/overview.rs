@@ -127,6 +127,8 @@ impl Members {
                 free_disk_bytes: report.as_ref().and_then(|report| report.free_disk_bytes),
                 capacity_bytes: report.as_ref().and_then(|report| report.capacity_bytes),
                 advised_bytes: report.as_ref().and_then(|report| report.advised_bytes),
+                version: report.as_ref().and_then(|report| report.version.clone()),
+                resident_bytes: report.as_ref().and_then(|report| report.resident_bytes),
             }
         });
         let members = members.collect();
@@ -183,6 +185,8 @@ impl Members {
             sole_capacity_bytes: Some(estimate.sole_bytes).filter(|bytes| *bytes != estimate.bytes),
             advised_bytes: memory.advised_bytes(),
             spare_bytes: memory.reported_spare_bytes(),
+            version: Some(env!("CARGO_PKG_VERSION").to_owned()),
+            resident_bytes: memory.advised_bytes().map(|_| memory.resident_bytes()),
             is_unwatched: !self.replica.is_watched(),
             election_max_ms: Some(self.raft.config().election_timeout_max),
         }

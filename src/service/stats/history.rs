@@ -7,7 +7,7 @@ use super::node::Stats;
 use super::percentiles::Percentiles;
 use crate::clock::Clock;
 use crate::history::{Audit, Durations, FIGURES, FullSample, History, Kind, Sample, Slow, SlowDetails};
-use crate::model::{Key, Timestamp};
+use crate::model::{Key, Principal, Timestamp};
 use crate::raft::Node;
 use crate::service::context::Context;
 use crate::service::error::Error;
@@ -240,12 +240,19 @@ impl Drop for Timed<'_> {
             let user = self.node.known_accounts(|accounts, now| {
                 accounts.rights(self.context.principal, now).user().map(|user| user.name.to_string())
             });
+            let token = self.node.known_accounts(|accounts, _| {
+                let Principal::Credential(id) = *self.context.principal else { return None };
+                accounts
+                    .credential(id)
+                    .filter(|held| !held.kind.is_session())
+                    .map(|token| token.label.to_string())
+            });
             // A copy, because a key may share the memory of a whole pipeline.
             let key = self
                 .key
                 .as_ref()
                 .and_then(|key| Some(Key::new(key.as_bytes().to_vec()).ok()?.in_database(key.database())));
-            let details = SlowDetails { key, user, address: self.context.requester.origin.address };
+            let details = SlowDetails { key, user, token, address: self.context.requester.origin.address };
             past.history.add_detailed_slow(Slow { at, operation, duration, bytes: self.bytes }, details);
         }
     }

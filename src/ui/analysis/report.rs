@@ -122,7 +122,7 @@ fn charts(analysis: &Analysis, selection: &Selection) -> Vec<Chart> {
         chart("types", "By type", ["Type", "Keys"], kinds),
         chart("ttls", "By time to live", ["Remaining TTL", "Keys"], ttls.collect()),
         chart("classes", "By eviction class", ["Class", "Keys"], classes.collect()),
-        chart("largest", "Largest keys", ["Key", "Type · TTL"], largest.collect()),
+        chart("largest", "Largest keys", ["Key", "Details"], largest.collect()),
     ]
 }
 

@@ -117,8 +117,8 @@ function draw({ section, plot, unit, first, count, names }) {
   for (const [at, text] of known.marks.filter(([at]) => at >= to - span)) {
     picture.append(element("line", { class: "mark", x1: x(at), x2: x(at), y1: TOP - 6, y2: HEIGHT - BOTTOM }));
     // The first chart has the labels.
-    if (first > 0 || x(at) < free) continue;
     const isLate = x(at) > width - 140;
+    if (first > 0 || x(at) - (isLate ? 140 : 0) < free) continue;
     picture.append(element("text", { class: "tick", x: x(at) + (isLate ? -4 : 4), y: 11, "text-anchor": isLate ? "end" : "start" }, text));
     free = x(at) + 140;
   }

@@ -20,7 +20,9 @@ pub(super) struct Member {
     pub(super) lag: String,
     pub(super) level: String,
     /// The last entry after which its state matched that of the others.
-    pub(super) agreed: String,
+    pub(super) agreed: Option<String>,
+    pub(super) version: String,
+    pub(super) memory: Option<String>,
     /// Free space of its disk.
     pub(super) disk: String,
     pub(super) sync: String,
@@ -36,7 +38,7 @@ pub(super) fn members(view: &ClusterView, latencies: &Latencies) -> Vec<Member> 
 }
 
 fn shown(member: &MemberStatus, view: &ClusterView, latencies: &Latencies, names: &Names) -> Member {
-    let Latency { sync_us, round_trip_us, warning, is_slow } =
+    let Latency { sync_us, round_trip_us, warning, is_slow, version, resident_bytes } =
         latencies.get(&member.node).cloned().unwrap_or_default();
     let (last, leader) = (view.cluster.last_log_index, view.node.leader);
     let state = MemberState::of(member, last);
@@ -48,7 +50,7 @@ fn shown(member: &MemberStatus, view: &ClusterView, latencies: &Latencies, names
         address: member.name.clone(),
         role: match (leads, member.is_voter, member.is_learner_by_role) {
             (true, _, _) => "leader",
-            (false, true, _) => "follower",
+            (false, true, _) => "voter",
             (false, false, true) => "read replica",
             (false, false, false) => "joining",
         },
@@ -75,7 +77,9 @@ fn shown(member: &MemberStatus, view: &ClusterView, latencies: &Latencies, names
             entries => format!("{} entries", number(entries)),
         }),
         level: member.max_level.map_or_else(unknown, |level| level.0.to_string()),
-        agreed: member.agreed_index.map_or_else(unknown, |index| format!("index {}", number(index))),
+        agreed: member.agreed_index.map(number),
+        version: version.unwrap_or_else(unknown),
+        memory: resident_bytes.map(size),
         disk: member.free_disk_bytes.map_or_else(unknown, |bytes| format!("{} free", size(bytes))),
         sync: sync_us.map_or_else(unknown, latency),
         round_trip: round_trip_us.map_or_else(unknown, latency),

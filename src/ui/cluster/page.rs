@@ -36,6 +36,13 @@ struct ClusterPage {
     address: String,
 }
 
+impl ClusterPage {
+    /// Only a node with a memory limit measures its memory.
+    fn has_memory(&self) -> bool {
+        self.members.iter().any(|member| member.memory.is_some())
+    }
+}
+
 /// Shows the cluster.
 pub(in crate::ui) async fn show(context: &Context, visit: &Visit) -> Result<Response, Error> {
     render(context, visit, None, None).await

@@ -127,9 +127,11 @@ async fn flushes(context: &Context, visit: &Visit) -> Listing {
             _ => return None,
         };
         let user = if entry.user.is_empty() { "anonymous" } else { &entry.user };
+        let target = String::from_utf8_lossy(&entry.target);
+        let token = if target.starts_with("token ") { format!(", {target}") } else { String::new() };
         Some(Row {
             at: Moment::new(Timestamp(entry.at_ms), stats.now),
-            name: format!("{user}{outcome}"),
+            name: format!("{user}{token}{outcome}"),
             detail: entry.address,
         })
     });

@@ -83,11 +83,15 @@ pub(in crate::ui) async fn view_element(context: &Context, visit: &Visit) -> Res
     sent.show(notice, false).await
 }
 
-/// Opens a field or a member by its name, or an element of a list by its index.
+/// Opens a field or a member by its name, or an element of a list by its index. A `*` makes the name a pattern.
 pub(in crate::ui) async fn find_element(context: &Context, visit: &Visit) -> Result<Response, Error> {
     let sent = Sent::of(context, visit)?;
     let wanted = visit.form.bytes("find").unwrap_or_default();
     if sent.input.kind != Kind::List {
+        if wanted.is_empty() || wanted.contains(&b'*') {
+            let window = Window::matching(visit.form.shown("find"));
+            return Ok(see_other(&sent.address.moved(window).link("/keys", &[])));
+        }
         return Ok(see_other(&sent.address.element("/keys", &Handle::Name(wanted.to_owned()))));
     }
     match visit.form.shown("find").trim().replace(',', "").parse() {

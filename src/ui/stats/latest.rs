@@ -54,7 +54,9 @@ impl Latest {
             ),
             None => tile(title, "–".to_owned(), "idle".to_owned()),
         };
-        let hit_ratio = rates.and_then(|rates| hit_percent(rates)).or(totals.as_ref().and_then(hit_percent));
+        let current_ratio = rates.and_then(|rates| hit_percent(rates));
+        let period = if current_ratio.is_some() { "now" } else { "overall" };
+        let hit_ratio = current_ratio.or(totals.as_ref().and_then(hit_percent));
         let hit_ratio = hit_ratio.map_or("–".to_owned(), |percent| Unit::Percent.written(percent));
         let (bytes, max_bytes) = (total("bytes"), total("max_bytes"));
         let limit = if max_bytes > 0 { format!("of {}", size(max_bytes)) } else { "no limit".to_owned() };
@@ -66,7 +68,7 @@ impl Latest {
         let syncs = rates.and_then(|rates| rates.syncs);
         let tiles = [
             counter("Operations", &["gets", "sets", "deletes", "others"]),
-            tile("Hit ratio", hit_ratio, format!("{} in all", count(total("hits"), "hit"))),
+            tile("Hit ratio", hit_ratio, format!("{period} · {} in all", count(total("hits"), "hit"))),
             latency("Latency p99", rates.and_then(|rates| rates.requests)),
             Tile { is_bad: stats.errors > 0, ..tile("Errors", number(stats.errors), causes(stats)) },
             tile("Clients", number(stats.clients), "open connections".to_owned()),

@@ -153,3 +153,38 @@ fn only_admins_change_eviction_rules() {
         assert_eq!(["Add rule", "Remove rule"].map(|control| page.contains(control)), [is_admin; 2]);
     }
 }
+
+#[test]
+fn flushes_and_slow_requests_name_their_token() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let mut node =
+        Node::start_with(directory.path(), &[("resp.listen", "127.0.0.1:0"), ("history.slow_ms", "1")]);
+    let admin = first_admin(&node, "ada");
+    let bob = admin.add(&node, "bob", "editor", &json!([]));
+    let (token, id) = admin.token(&node, &json!({ "label": "shop" }));
+    let mut link = Link::to_node(&mut node);
+    link.ask(&["AUTH", token.secret()]);
+    link.ask(&["EVAL", "for _ = 1, 3000000 do end", "0"]);
+    link.check(&[("FLUSHALL", "OK")]);
+    let text = |holder: &Holder, path| String::from_utf8(holder.send(&node, "GET", path).body).expect("text");
+    eventually("the request", || text(&admin, "/slow?filter=shop").contains("ada, token shop").then_some(()));
+    eventually("the flush", || {
+        text(&admin, "/cluster").contains(&format!("ada, token {id} (shop)")).then_some(())
+    });
+    assert!(!text(&bob, "/slow").contains("shop") && !text(&bob, "/slow?filter=shop").contains(">EVAL<"));
+}
+
+#[test]
+fn a_pattern_finds_the_members_of_a_large_sorted_set() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let mut node = Node::start_with(directory.path(), &[("resp.listen", "127.0.0.1:0")]);
+    let fill = "for n = 1, 5000 do redis.call('ZADD', 'z', n + 0.5, 'member:' .. n) end";
+    Link::to_node(&mut node).ask(&["EVAL", fill, "0"]);
+    let page =
+        String::from_utf8(node.send("GET", "/keys?key=z&names=*777", &[PAGE], b"").body).expect("text");
+    assert!(
+        page.contains("5 matching") && page.contains("member:4777") && page.contains(">4777.5<"),
+        "{page}"
+    );
+    assert!(!page.contains(">Rank<"), "a match has no rank");
+}

@@ -48,9 +48,20 @@ fn backups_and_flushes_are_listed() {
         let text = page(&node, "/cluster");
         (text.contains(&url) && text.contains(&file) && text.contains("has no flush")).then_some(())
     });
+    eventually("the time of the backup", || node.get("/v1/cluster").json()["backup_current_at"].as_u64());
     assert!(!page(&node, "/cluster?only=live").contains(&file), "an open page does not list the bucket");
     Link::to_node(&mut node).check(&[("FLUSHALL", "OK")]);
     eventually("the flush", || page(&node, "/cluster").contains(">anonymous<").then_some(()));
+}
+
+#[test]
+fn only_a_node_with_a_limit_shows_its_memory() {
+    for settings in [&[][..], &[("runtime.memory_bytes", "1GiB")]] {
+        let (_directory, node) = alone(settings);
+        let text = page(&node, "/cluster");
+        assert_eq!(text.contains("data-label=\"Memory\""), !settings.is_empty(), "{text}");
+        assert!(text.contains(concat!("\"Version\">", env!("CARGO_PKG_VERSION"))), "{text}");
+    }
 }
 
 #[test]

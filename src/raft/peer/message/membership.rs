@@ -252,6 +252,10 @@ pub(crate) struct MemberOverview {
     pub(crate) capacity_bytes: Option<u64>,
     #[prost(uint64, optional, tag = "18")]
     pub(crate) advised_bytes: Option<u64>,
+    #[prost(string, optional, tag = "19")]
+    pub(crate) version: Option<String>,
+    #[prost(uint64, optional, tag = "20")]
+    pub(crate) resident_bytes: Option<u64>,
 }
 
 /// The leader tells the receiver that its state is wrong.

@@ -197,6 +197,11 @@ pub(crate) struct Report {
     /// The memory that it can spare for a write; missing without a container.
     #[prost(uint64, optional, tag = "18")]
     pub(crate) spare_bytes: Option<u64>,
+    #[prost(string, optional, tag = "19")]
+    pub(crate) version: Option<String>,
+    /// Missing without a container, where a node does not measure it.
+    #[prost(uint64, optional, tag = "20")]
+    pub(crate) resident_bytes: Option<u64>,
 }
 
 /// The hash of a member's state after an entry.

@@ -71,6 +71,9 @@ pub(crate) struct HistoryEntry {
     pub(crate) duration_us: u64,
     #[prost(uint64, tag = "8")]
     pub(crate) value_bytes: u64,
+    /// The label of the token of a slow request.
+    #[prost(string, tag = "9")]
+    pub(crate) token: String,
 }
 
 /// The stats of the members of a shard.

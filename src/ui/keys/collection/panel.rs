@@ -4,7 +4,7 @@ use super::form::Form;
 use super::handle::{Element, Handle};
 use super::input::{Input, Nouns};
 use super::stream::StreamRows;
-use super::window::{Page, ROWS, Window, is_ranked, ranks};
+use super::window::{Page, ROWS, Window, ranks};
 use crate::model::{Key, Kind};
 use crate::service::{CollectionEntry, Stream};
 use crate::ui::context::Context;
@@ -137,7 +137,8 @@ impl Panel {
             class: context.class_of(&address.key, kind, entry.ttl_ms.is_some()).name(),
             rows: rows.collect(),
             stream,
-            summary: match is_ranked(kind) {
+            summary: match address.window.is_ranked(kind) {
+                false if !address.window.pattern.is_empty() => format!("{shown} matching on this page"),
                 _ if shown == length => String::new(),
                 true => format!("{} to {}", number(at as u64), number((at + shown - 1) as u64)),
                 false => format!("{shown} of {}, in scan order", number(length as u64)),
@@ -191,7 +192,12 @@ impl Panel {
     }
 
     pub(in crate::ui::keys) fn is_ranked(&self) -> bool {
-        is_ranked(self.kind)
+        self.address.window.is_ranked(self.kind)
+    }
+
+    /// Whether the rows may be only a part of the elements.
+    pub(in crate::ui::keys) fn is_partial(&self) -> bool {
+        !self.pages.is_empty() || !self.address.window.pattern.is_empty()
     }
 }
 
@@ -208,9 +214,9 @@ fn pages(address: &Address, kind: Kind, page: Page<'_>) -> Vec<(&'static str, Op
     if previous.is_none() && next.is_none() {
         return Vec::new();
     }
-    let first = previous.as_ref().map(|_| Window::default());
+    let first = previous.as_ref().map(|_| Window::matching(&address.window.pattern));
     let mut pages = vec![("First", first), ("Previous", previous), ("Next", next)];
-    pages.extend(is_ranked(kind).then_some(("Last", last)));
+    pages.extend(address.window.is_ranked(kind).then_some(("Last", last)));
     let link = |window| address.moved(window).link("/keys", &[]);
     pages.into_iter().map(|(title, window)| (title, window.map(link))).collect()
 }
