@@ -42,7 +42,8 @@ RUN --mount=type=cache,id=kvorum-registry,target=/usr/local/cargo/registry \
     && find src -name '*.rs' -exec touch {} + \
     && if [ "$(awk '/^MemTotal:/ { print $2 }' /proc/meminfo)" -lt 5500000 ]; then export CARGO_BUILD_JOBS=2; fi \
     && cargo install --locked --path . --profile "$PROFILE" --root /out --no-track \
-    && install -d -m 0700 /out/volumes/data /out/volumes/secrets
+    && install -d -m 0700 /out/volumes/data \
+    && install -d -m 0711 /out/volumes/secrets
 
 # The same binary with the names, the user and the programs that deployments of Redis and Valkey expect.
 FROM debian:trixie-slim AS redis
@@ -93,6 +94,7 @@ LABEL org.opencontainers.image.title="Kvorum" \
       org.opencontainers.image.revision="$REVISION" \
       org.opencontainers.image.source="$SOURCE"
 # A new named volume takes the owner of what it is mounted over: /data, and /secrets for a generated cluster secret.
+# Any user may pass through /secrets, where the chart mounts its Secrets. Only their owner can read the generated files.
 COPY --from=build --chown=65532:65532 /out/volumes/ /
 COPY --from=build /out/NOTICES.txt /usr/share/doc/kvorum/NOTICES.txt
 COPY --from=build /out/bin/kvorum /usr/local/bin/kvorum

@@ -382,6 +382,9 @@ podSecurityContext:
   runAsUser: 65532
   seccompProfile:
     type: RuntimeDefault
+# Leave the default ids of `podSecurityContext` to OpenShift; null: if the cluster has its API
+# @schema {"type": ["boolean", "null"]}
+openShift: null
 # Security context of the containers
 securityContext:
   allowPrivilegeEscalation: false

@@ -2,10 +2,11 @@
 
 import base64
 import json
+import re
 
 import yaml
 
-from chart import CASES, SOUND, HelmError, merged, render
+from chart import CASES, SOUND, HelmError, merged, pods_of, render
 from chart_shards import against, hooks_of
 
 
@@ -83,6 +84,23 @@ def check_small_pod():
     assert f"max_bytes = {128 << 20}\n" in objects["ConfigMap", "kvorum"]["data"]["kvorum.toml"]
 
 
+def check_openshift():
+    """Goal: no pod names an id there, unless the user has chosen it."""
+
+    def ids(values, *flags):
+        objects = render(SOUND | {"shards": 2, "backup": {"enabled": True}} | values, *flags)
+        pods = [pod for _, pod in pods_of(objects)] + [json.loads(objects["ConfigMap", "kvorum-undo"]["data"]["0"])]
+        contexts = [pod["spec"]["securityContext"] for pod in pods]
+        assert all(context["runAsNonRoot"] for context in contexts)
+        return set(re.findall(r"\d+", str(contexts)))
+
+    api = "--api-versions=security.openshift.io/v1"
+    assert ids({}) == ids({"openShift": False}, api) == {"65532"}
+    assert ids({}, api) == ids({"openShift": True}) == set()
+    assert ids({"podSecurityContext": {"runAsUser": 1000}}, api) == {"1000"}
+
+
 if __name__ == "__main__":
+    check_openshift()
     for check in (check_templated_names, check_credentials, check_user_secret, check_storage_class, check_small_pod):
         check()

@@ -6,7 +6,7 @@ enableServiceLinks: false
 {{- with include "kvorum.pullSecrets" . | fromJsonArray }}
 imagePullSecrets: {{ toJson . }}
 {{- end }}
-{{- with .Values.podSecurityContext }}
+{{- with include "kvorum.podSecurityContext" . | fromJson }}
 securityContext: {{ toJson . }}
 {{- end }}
 {{- with .Values.nodeSelector }}
@@ -24,6 +24,24 @@ runtimeClassName: {{ . }}
 {{- with .Values.schedulerName }}
 schedulerName: {{ . }}
 {{- end }}
+{{- end -}}
+
+{{/*
+OpenShift's default policy assigns the ids, and rejects a pod that names others. Nodes that already run with the default ids keep
+them, because their files belong to that user.
+*/}}
+{{- define "kvorum.podSecurityContext" -}}
+{{- $context := .Values.podSecurityContext | default dict -}}
+{{- $assignsIds := .Values.openShift -}}
+{{- if and (kindIs "invalid" $assignsIds) (.Capabilities.APIVersions.Has "security.openshift.io/v1") -}}
+{{- $nodes := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "kvorum.fullname" .) -}}
+{{- $isRejected := and (dig "spec" "replicas" 0 $nodes) (not (dig "status" "replicas" 0 $nodes)) -}}
+{{- $assignsIds = or $isRejected (not (dig "spec" "template" "spec" "securityContext" "runAsUser" 0 $nodes)) -}}
+{{- end -}}
+{{- range list "runAsUser" "runAsGroup" "fsGroup" -}}
+{{- if and $assignsIds (eq (get $context . | int) 65532) }}{{ $context = omit $context . }}{{ end -}}
+{{- end -}}
+{{- toJson $context -}}
 {{- end -}}
 
 {{- define "kvorum.anyContainer" -}}

@@ -6,8 +6,8 @@ kubectl --namespace {{ .Release.Namespace }} exec {{ include "kvorum.fullname" .
 {{- end }}
 
 {{/*
-A restored cluster rejects the login of the jobs if its shards are detached, or if the admin has kept the backup's password, as
-after a restore from a volume or with an image before 0.4.
+A cluster rejects the login of the jobs if the password has changed only in the Secret or only in the cluster. A restored one also
+does if its shards are detached, or if the admin has kept the backup's password.
 
 The jobs would repeat it until Helm times out, and Helm prints no logs of init containers. This job runs first, and ends after
 three rejections; an election can cause one. An older image prints no advice, so the name in Helm's error points to the command.
@@ -15,7 +15,7 @@ three rejections; an election can cause one. An older image prints no advice, so
 {{- define "kvorum.loginCheckJob" }}
 {{- $restores := or .Values.restore.enabled (include "kvorum.restoreUrl" .) }}
 {{- $hasJobs := and .Values.settingsJob.enabled (include "kvorum.isRunning" .) (not (include "kvorum.skipsResharding" .)) }}
-{{- if and $restores $hasJobs (include "kvorum.logsIn" . | eq "true") (include "kvorum.hasCluster" .) }}
+{{- if and (or $restores .Release.IsUpgrade) $hasJobs (include "kvorum.logsIn" . | eq "true") (include "kvorum.hasCluster" .) }}
 {{- $pod := include "kvorum.jobPod" (list . "settings") | fromYaml }}
 apiVersion: batch/v1
 kind: Job
