@@ -8,6 +8,7 @@
 # docker/services.yaml has the parts and the variables that this file shares with docker/redis/cluster.yaml.
 # The proxy and the monitoring services run as their own users, so their mounted files must be world-readable.
 
+# Every checkout addresses this one project. docker/trial runs another beside it.
 name: kvorum
 
 # The variables and files for the bucket: see docker/bucket/aws.env.
@@ -73,8 +74,7 @@ x-settings: &settings
   # Names allowed in the Host header, besides IP addresses and `localhost`. A node checks them until it has loaded its
   # accounts.
   KVORUM_HTTP__ALLOWED_HOSTS: kvorum,kvorum-proxy,kvorum-1,kvorum-2,kvorum-3,kvorum-4,kvorum-5
-  # The proxy passes on each client's address. An older image ignores this spelling of `proxy_protocol.from`, so a
-  # rollback works.
+  # The proxy passes on each client's address.
   KVORUM_PROXY_PROTOCOL_FROM: kvorum-proxy
   # An empty endpoint turns the export of traces off. Compose can only test whether any profile is on: with profiles that
   # lack `monitoring`, set KVORUM_OTLP_ENDPOINT to an empty value or to your own collector.
@@ -126,8 +126,7 @@ services:
     environment:
       <<: *settings
       KVORUM_PEER__ADVERTISE: kvorum-1:7000
-      # Redis cluster clients get the published port, unless it is a random one. An older image ignores this spelling of
-      # `resp.advertise`, so a rollback works.
+      # Redis cluster clients get the published port, unless it is a random one.
       KVORUM_RESP_ADVERTISE: ${KVORUM_REDIS_PORT_1:+127.0.0.1:}${KVORUM_REDIS_PORT_1-127.0.0.1:6381}
     ports: ["127.0.0.1:${KVORUM_PORT_1-8081}:8080", "127.0.0.1:${KVORUM_REDIS_PORT_1-6381}:6379"]
     volumes: ["data-1:/data", "secrets:/secrets:ro", *bucket]

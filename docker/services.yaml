@@ -55,7 +55,7 @@ services:
       OTEL_TRACES_SAMPLER_ARG: "0.01"
       OTEL_METRICS_EXPORTER: none
       KVORUM_PEER__LISTEN: 0.0.0.0:7000
-      KVORUM_UNDO_COMMAND: &undo-command docker compose run --rm undo{shard}
+      KVORUM_UNDO_COMMAND: &undo-command ${KVORUM_COMPOSE_COMMAND:-docker compose} run --rm undo{shard}
       # The next three are first values. The rules and prefixes of an admin stay.
       # A full store evicts queues and locks last: see src/docs/memory.md#queues-and-locks. An empty value sets no rules.
       KVORUM_EVICTION_RULES: >-

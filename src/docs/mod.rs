@@ -61,6 +61,12 @@ pub mod guide {
     #[cfg_attr(doc, doc = include_str!("links.txt"), doc = include_str!("guide/three_nodes.md"))]
     pub mod three_nodes {}
 
+    #[cfg_attr(doc, doc = include_str!("links.txt"), doc = include_str!("guide/first_start.md"))]
+    pub mod first_start {}
+
+    #[cfg_attr(doc, doc = include_str!("links.txt"), doc = include_str!("guide/trial.md"))]
+    pub mod trial {}
+
     #[cfg_attr(doc, doc = include_str!("links.txt"), doc = include_str!("guide/kubernetes.md"))]
     pub mod kubernetes {}
 

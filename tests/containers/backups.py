@@ -16,7 +16,7 @@ from project import ENVIRONMENT, NAME, REDIS_PORT, admin, containers, eventually
 
 URL = "s3://backups/kvorum"
 GUIDE = "guide/backup"
-RESTORE = manual("# restores", GUIDE)
+RESTORE = "docker compose up -d --wait"
 KEY_ID = "tests"
 SECRET = "secret-of-the-bucket"
 CERTIFICATES = f"kvorum-bucket-{os.getpid()}"

@@ -104,13 +104,13 @@ def check_restore(app):
 
     app.shell(f"umask 022; {manual('kvorum backup')}mv kvorum.snap bucket")
     back_up("before")
-    app.shell("docker compose down --volumes --timeout 0\n" + manual("# restores", "guide/backup"))
+    app.shell("docker compose down --volumes --timeout 0\n" + backups.RESTORE)
     assert connect().lrange(QUEUE, 0, -1) == JOBS and connect().exists("before")
     assert app.send("GET before", "-h redis").startswith("NOAUTH")
     leader(app)
     back_up("after")
     app.shell("docker compose down --volumes --timeout 0")
-    app.shell("KVORUM_RESTORE_FROM=/bucket/kvorum.snap " + manual("# restores", "guide/backup"))
+    app.shell("KVORUM_RESTORE_FROM=/bucket/kvorum.snap " + backups.RESTORE)
     assert connect().lrange(QUEUE, 0, -1) == JOBS and not connect().exists("before")
 
 

@@ -1,4 +1,4 @@
-"""Types the commands of the guide into a terminal, and compares their output with the pages.
+"""Types the commands of the guide into zsh, page after page, and compares their output with the pages.
 
 `tests/containers/run guide` runs it. Only ports, names of images and the bucket differ from the pages.
 tests/kubernetes has the page on Helm.
@@ -15,22 +15,24 @@ import time
 
 import backups
 from application import KVORUM, REDIS, real_redis
+from ports import free_port
 from project import BUILD, ENVIRONMENT, HTTP_PORT, IMAGE, NAME, REDIS_PORT, ROOT, TIMEOUT_S, shell
 from transcript import GUIDE, Step, steps
 
-IN_CHECKOUT = ["start", "connect", "size", "undo", "queues", "monitor", "backup", "upgrade"]
+IN_CHECKOUT = ["start", "first_start", "connect", "trial", "size", "queues", "backup", "undo", "monitor", "upgrade"]
 IN_OWN_PROJECT = ["replace_redis", "three_nodes"]
+TRIAL_PORT = free_port()
 # The pages say that the results of these commands take a moment.
 POLLED = re.compile(r"cluster status|--list|promtool|INFO server|MGET before")
 REPLACEMENTS = {
     "docker compose build": BUILD,
     "docker build -f docker/Dockerfile --target redis -t kvorum:redis .": f"docker image inspect {KVORUM} >/dev/null",
-    "cargo run --example lock --": os.environ["KVORUM_EXAMPLE"],
     "docker tag kvorum ": f"docker tag {IMAGE} ",
     "kvorum:previous": f"{IMAGE}-previous",
     "kvorum:redis": KVORUM,
     "redis:8": REDIS,
     "../kvorum": str(ROOT),
+    "6490": str(TRIAL_PORT),
     "6390": str(REDIS_PORT),
     "-p 6379": f"-p {REDIS_PORT}",
     ":6379:": f":{REDIS_PORT}:",
@@ -50,11 +52,11 @@ class Terminal:
         (directory / "state").touch()
 
     def run(self, script):
-        script = f". ./state\n{script}\n{{ declare -x; declare -f; }} >state"
+        script = f". ./state\n{script}\n{{ export -p; functions; }} >state"
         screen, device = pty.openpty()
         printed = b""
         with tempfile.TemporaryFile("w+") as errors:
-            command = ["timeout", str(TIMEOUT_S), "bash", "-e", "-c", script]
+            command = ["timeout", str(TIMEOUT_S), "zsh", "-fe", "-c", script]
             process = subprocess.Popen(
                 command, cwd=self.directory, env=ENVIRONMENT, stdin=device, stdout=device, stderr=errors
             )
@@ -100,6 +102,20 @@ def terminal():
             shell(f"cd {scratch}; docker compose --profile '*' down --volumes --remove-orphans --timeout 1")
 
 
+@contextlib.contextmanager
+def trial(user):
+    """Gives the trial cluster a name and ports of this test, and a network with the bucket."""
+    name = f"{NAME}-trial"
+    script = user.directory / "docker/trial"
+    script.write_text(script.read_text().replace("kvorum-trial", name))
+    ENVIRONMENT.update(KVORUM_TRIAL_REDIS_PORT=str(TRIAL_PORT), KVORUM_TRIAL_HTTP_PORT=str(free_port()))
+    shell(f"docker network create {name}; docker network connect --alias bucket {name} {NAME}")
+    try:
+        yield
+    finally:
+        shell(f"{script} down --volumes --timeout 1; docker network disconnect {name} {NAME}; docker network rm {name}")
+
+
 def in_checkout():
     with backups.bucket(), terminal() as user:
         shell(f"cp -r docker helm {user.directory}")
@@ -107,8 +123,11 @@ def in_checkout():
         # Of the profile `monitoring`, only Prometheus starts: Grafana and Tempo need a registry.
         compose = (ROOT / "compose.yaml").read_text().replace("profiles: [monitoring]", "", 1)
         (user.directory / "compose.yaml").write_text(compose + (ROOT / "tests/containers/bucket.yaml").read_text())
-        for page in IN_CHECKOUT:
-            user.follow(page)
+        with trial(user):
+            for number, page in enumerate(IN_CHECKOUT, 1):
+                user.follow(page)
+                # No page may lose or roll back a write to the real cluster.
+                user.check(Step("sh", "", f"(integer) {number}"), f"redis-cli -p {REDIS_PORT} INCR pages")
 
 
 def in_own_project():

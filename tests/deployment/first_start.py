@@ -48,12 +48,31 @@ def check_ports():
 def check_trial():
     """Goal: the command that tries the ports includes Grafana, and needs no image of Kvorum."""
     services = checkout()
-    for page in ("README.md", "src/docs/guide/start.md", "src/docs/docker.md"):
+    for page in ("src/docs/guide/start.md", "src/docs/guide/first_start.md"):
         names = re.search(r"`docker compose up -d (grafana[ \w]*)`", (ROOT / page).read_text())[1].split()
         for one in map(services.get, names):
             assert one["ports"] and "kvorum" not in one["image"] and not {"build", "depends_on"} & set(one), page
 
 
+def check_isolation():
+    """Goal: the trial cluster has no volume, port or backup of the real one, whatever the shell says."""
+    real = {"COMPOSE_PROJECT_NAME": "kvorum", "KVORUM_BACKUP_URL": "s3://real", "KVORUM_RESTORE_FROM": "s3://real"}
+    command = [ROOT / "docker/trial", "--profile", "*", "config", "--format", "json"]
+    text = subprocess.check_output(command, env=os.environ | real | {"KVORUM_PORT_1": "8081"}, text=True)
+    project = json.loads(text)
+    ports = {port.get("published") for one in project["services"].values() for port in one.get("ports", [])}
+    assert ports - {None, ""} == {"6490", "8190"}
+    assert all(volume["name"].startswith("kvorum-trial_") for volume in project["volumes"].values())
+    assert "s3://real" not in text and "docker compose" not in text
+
+
+def check_pasting():
+    """Goal: commands work on a Mac, where zsh takes a pasted `#` for a word, and `sed -i` needs a suffix."""
+    for page in [ROOT / "README.md", *ROOT.glob("src/docs/**/*.md"), *ROOT.glob("helm/**/*.md")]:
+        for block in re.findall(r"```sh\n(.*?)```", page.read_text(), re.DOTALL):
+            assert not re.search(r"(?m)(^|\s)# |sed -i |compose.* down .*--volumes", block), f"{page}:\n{block}"
+
+
 if __name__ == "__main__":
-    for check in (check_memory, check_legacy_builder, check_ports, check_trial):
+    for check in (check_memory, check_legacy_builder, check_ports, check_trial, check_isolation, check_pasting):
         check()
