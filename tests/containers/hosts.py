@@ -191,7 +191,7 @@ def check_lost_host(hosts):
         hosts.compose(lost, "pause")
         await_writes()
         hosts.destroy(lost)
-        hosts.run("the new machine")
+        hosts.run("10.0.0.1 --wait\n")
         hosts.await_three_voters()
         assert old_id not in dict(hosts.members())
         hosts.compose(hosts.addresses[1], "pause")

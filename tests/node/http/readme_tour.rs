@@ -1,12 +1,12 @@
 //! Goal: the documents show the answers that a node gives. The test runs every `curl` command of the README and of the page on
 //! HTTP as it is written, in order, on a fresh node. It only replaces the default address by the node's.
 //!
-//! The lines that begin with `#` below a command show its answer:
+//! A `text` block shows the answer to the last command above it:
 //!
 //! ```text
-//! # 201 {"created":true,...}        status, if the command has -i, and the body as JSON
-//! # 200, ETag: "2", body: red       headers by name, and the body as text
-//! # 412: words                      the text behind a colon or a semicolon is for the reader
+//! 201 {"created":true,...}        status, if the command has -i, and the body as JSON
+//! 200, ETag: "2", body: red       headers by name, and the body as text
+//! 412: words                      the text behind a colon or a semicolon is for the reader
 //! ```
 //!
 //! Times and places in the log cannot be known in advance: the numbers of `ttl_ms`, `expires_at`, `at` and `index` are
@@ -39,19 +39,17 @@ struct Step {
 /// addresses.
 fn steps(document: &str) -> Vec<Step> {
     let mut steps: Vec<Step> = Vec::new();
-    let (mut in_block, mut open) = (false, false);
+    let (mut in_block, mut in_response, mut open) = (false, false, false);
     for line in document.lines() {
         if line.starts_with("```") {
-            (in_block, open) = (line == "```sh", false);
+            (in_block, in_response, open) = (line == "```sh", line == "```text", false);
             continue;
+        }
+        if in_response && let Some(step) = steps.last_mut() {
+            step.said += line;
+            step.said.push(' ');
         }
         if !in_block || line.trim().is_empty() {
-            continue;
-        }
-        if let Some(comment) = line.strip_prefix("# ") {
-            let step = steps.last_mut().expect("a comment stands below a command");
-            step.said += comment;
-            step.said.push(' ');
             continue;
         }
         if open {
