@@ -22,6 +22,7 @@ const FIRST_INTERVAL: Duration = Duration::from_secs(5);
 /// The delay after a failed backup doubles up to this, or up to the interval.
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(900);
 
+/// Backups that go on failing are logged once in this time.
 const WARNING_INTERVAL: Duration = Duration::from_secs(600);
 
 impl Backups {
