@@ -24,7 +24,6 @@ const LEADER_RETRY_DELAY: Duration = Duration::from_millis(20);
 /// A leader that has been silent for this long no longer counts, unless elections take longer.
 const LEADER_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// A leader is cut off once no majority has responded for this long, unless elections take longer.
 const MIN_MAJORITY_TIMEOUT: Duration = Duration::from_millis(900);
 
 /// The node that a request goes to.

@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::bucket::{Location, Retention};
 use crate::model::Timestamp;
 
-/// The owner of a prefix rewrites `owner.json` this often, or at the interval of the backups if that is shorter.
+/// The owner of a prefix rewrites `owner.json` this often, or once for each backup interval if shorter.
 const MAX_RENEWAL_INTERVAL: Duration = Duration::from_secs(60);
 
 #[derive(Clone, Debug)]
