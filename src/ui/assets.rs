@@ -25,6 +25,7 @@ const FILES: &[(&str, &str, &str)] = &[
     ("copy.js", SCRIPT, include_str!("assets/copy.js")),
     ("editor.js", SCRIPT, include_str!("assets/editor.js")),
     ("events.js", SCRIPT, include_str!("assets/events.js")),
+    ("highlight.js", SCRIPT, include_str!("assets/highlight.js")),
     ("hints.js", SCRIPT, include_str!("assets/hints.js")),
     ("keys.js", SCRIPT, include_str!("assets/keys.js")),
     ("live.js", SCRIPT, include_str!("assets/live.js")),

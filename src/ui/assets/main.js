@@ -5,6 +5,7 @@ import * as terminal from "./console.js";
 import * as copy from "./copy.js";
 import * as editor from "./editor.js";
 import * as events from "./events.js";
+import * as highlight from "./highlight.js";
 import * as keys from "./keys.js";
 import * as live from "./live.js";
 import * as swap from "./swap.js";
@@ -12,7 +13,7 @@ import * as theme from "./theme.js";
 import * as times from "./times.js";
 
 function refresh() {
-  [analysis, copy, events, keys, live, terminal, times].forEach((part) => part.refresh());
+  [analysis, copy, events, highlight, keys, live, terminal, times].forEach((part) => part.refresh());
   if (document.querySelector("[data-series]")) import("./charts.js").then((charts) => charts.start());
 }
 
