@@ -144,16 +144,19 @@ class Release:
         eventually(f"{pod} is back", is_back)
         self.await_whole(count, number=(number + 1) % count)
 
-    def lose_volume(self, number):
-        """Takes a pod's volume away. The pod comes back with a new one."""
+    def lose_volume(self, number, delete=None):
+        """Takes a pod's volume away, with `delete` if that is given. The pod comes back with a new one."""
         claim, pod = f"data-{self.pod(number)}", self.pod(number)
 
         def claims():
             return {item["metadata"]["name"]: item["metadata"]["uid"] for item in json.loads(self.kubectl("get", "pvc", "-o", "json"))["items"]}
 
         old = claims()[claim]
-        self.kubectl("delete", "pvc", claim, "--wait=false")
-        self.kubectl("delete", "pod", pod)
+        if delete:
+            delete()
+        else:
+            self.kubectl("delete", "pvc", claim, "--wait=false")
+            self.kubectl("delete", "pod", pod)
         eventually("the volume is gone", lambda: claims().get(claim) != old)
         # A pod that was made before that waits for the old claim: Kubernetes makes a new one for the next pod.
         if claim not in claims():

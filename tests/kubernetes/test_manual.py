@@ -101,6 +101,20 @@ def test_upgrade_and_rollback(manual, release):
     manual.run("level raise")
 
 
+def test_a_lost_volume(manual, release):
+    """Goal: a new member with the old keys takes the place of the lost one."""
+
+    def members():
+        return {member["node"] for member in release.cluster()["members"]}
+
+    before = members()
+    release.lose_volume(2, lambda: manual.run("kubectl delete pod kvorum-2"))
+    eventually("the new member", lambda: len(members() & before) == 2)
+    release.await_whole(3)
+    assert release.run(2, "get", "kept") == "from the start"
+    recycle_volumes()
+
+
 def test_a_lost_quorum(manual, release):
     """Goal: the runbook ends with a new cluster of three that has the old keys."""
     before = release.cluster()["cluster"]
