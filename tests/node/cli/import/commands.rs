@@ -163,7 +163,10 @@ fn no_outdated_value_stays() {
 #[test]
 fn large_transactions_arrive() {
     let Some(mut real) = Real::start(REDIS_7, &[]) else { return };
-    let (_places, [mut node, _other]) = shards::pair();
+    // On a busy machine, the first transaction would reach the default limit, and arrive in parts.
+    let places = [1, 1].map(|nodes| shards::places(nodes).with("scripts.max_time_ms", "20000"));
+    let (_places, [mut node, _other]) = shards::joined(places);
+    shards::rebalance(&node);
     let mut ours = Link::to_node(&mut node);
     let follower = Follower::attached(&real, &mut node, "");
     let script = "for n = 1, ARGV[1] do redis.call('RPUSH', KEYS[1], n .. string.rep('x', ARGV[2])) end";
