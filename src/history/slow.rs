@@ -23,7 +23,7 @@ pub(crate) struct SlowDetails {
     /// `None` without a login.
     pub(crate) user: Option<String>,
     /// The label of the user's token, if the request came with one.
-    pub(crate) token: Option<String>,
+    pub(crate) token_label: Option<String>,
     pub(crate) address: Option<IpAddr>,
 }
 

@@ -37,7 +37,7 @@ struct Row {
     /// The first key, and the address of its page.
     key: Option<(String, String)>,
     user: String,
-    token: String,
+    token_label: String,
     address: String,
     took: String,
     /// Its share of the longest duration, in percent.
@@ -60,7 +60,7 @@ pub(super) async fn show(context: &Context, visit: &Visit) -> Result<Response, E
             key: database
                 .map(|database| (excerpt(&entry.target, KEY_BYTES), key_link(database, &entry.target))),
             user: entry.user,
-            token: entry.token,
+            token_label: entry.token_label,
             address: entry.address,
             took: format!("{} ms", number(entry.duration_us / 1_000)),
             share: entry.duration_us * 100 / longest_us,

@@ -45,6 +45,7 @@ impl Gate {
         for (_, entry) in stats.log.iter_mut().filter(|_| !has_details) {
             entry.target.clear();
             entry.user.clear();
+            entry.token_label.clear();
             entry.address.clear();
         }
         stats.log.retain(|(_, entry)| entry.contains(&filter));

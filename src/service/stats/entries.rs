@@ -36,7 +36,7 @@ impl HistoryEntry {
     pub(in crate::service) fn contains(&self, filter: &str) -> bool {
         let action = self.action.replace('|', " ");
         let target = String::from_utf8_lossy(&self.target);
-        [&*action, &*target, &*self.user, &*self.token, &*self.address]
+        [&*action, &*target, &*self.user, &*self.token_label, &*self.address]
             .iter()
             .any(|field| field.to_lowercase().contains(filter))
     }
@@ -46,12 +46,12 @@ fn of_audit(Audit { at, action, user, about, address }: Audit) -> HistoryEntry {
     HistoryEntry { at_ms: at.0, action, user, address, target: about.into(), ..HistoryEntry::default() }
 }
 
-fn of_slow(slow: Slow, SlowDetails { key, user, token, address }: SlowDetails) -> HistoryEntry {
+fn of_slow(slow: Slow, SlowDetails { key, user, token_label, address }: SlowDetails) -> HistoryEntry {
     HistoryEntry {
         at_ms: slow.at.0,
         action: slow.operation,
         user: user.unwrap_or_default(),
-        token: token.unwrap_or_default(),
+        token_label: token_label.unwrap_or_default(),
         address: address.map(|address| address.to_string()).unwrap_or_default(),
         target: key.iter().flat_map(|key| key.as_bytes()).take(MAX_KEY_BYTES).copied().collect(),
         database: key.map_or(0, |key| key.database().number().into()),

@@ -240,7 +240,7 @@ impl Drop for Timed<'_> {
             let user = self.node.known_accounts(|accounts, now| {
                 accounts.rights(self.context.principal, now).user().map(|user| user.name.to_string())
             });
-            let token = self.node.known_accounts(|accounts, _| {
+            let token_label = self.node.known_accounts(|accounts, _| {
                 let Principal::Credential(id) = *self.context.principal else { return None };
                 accounts
                     .credential(id)
@@ -252,7 +252,8 @@ impl Drop for Timed<'_> {
                 .key
                 .as_ref()
                 .and_then(|key| Some(Key::new(key.as_bytes().to_vec()).ok()?.in_database(key.database())));
-            let details = SlowDetails { key, user, token, address: self.context.requester.origin.address };
+            let details =
+                SlowDetails { key, user, token_label, address: self.context.requester.origin.address };
             past.history.add_detailed_slow(Slow { at, operation, duration, bytes: self.bytes }, details);
         }
     }

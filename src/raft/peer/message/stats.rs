@@ -73,7 +73,7 @@ pub(crate) struct HistoryEntry {
     pub(crate) value_bytes: u64,
     /// The label of the token of a slow request.
     #[prost(string, tag = "9")]
-    pub(crate) token: String,
+    pub(crate) token_label: String,
 }
 
 /// The stats of the members of a shard.
