@@ -11,7 +11,7 @@ import urllib.request
 from redis import Redis
 
 from application import KVORUM, application
-from backups import URL, bucket, unset, write_bucket_files
+from backups import RESTORE, URL, bucket, unset, write_bucket_files
 from grow import VARIABLES, leader
 from project import HTTP_PORT, NAME, REDIS_PORT, ROOT, eventually, manual
 from undo import APPLY, DEFINITION, JOBS, LIST, VALUE
@@ -104,13 +104,13 @@ def check_restore(app):
 
     app.shell(f"umask 022; {manual('kvorum backup')}mv kvorum.snap bucket")
     back_up("before")
-    app.shell("docker compose down --volumes --timeout 0\n" + backups.RESTORE)
+    app.shell("docker compose down --volumes --timeout 0\n" + RESTORE)
     assert connect().lrange(QUEUE, 0, -1) == JOBS and connect().exists("before")
     assert app.send("GET before", "-h redis").startswith("NOAUTH")
     leader(app)
     back_up("after")
     app.shell("docker compose down --volumes --timeout 0")
-    app.shell("KVORUM_RESTORE_FROM=/bucket/kvorum.snap " + backups.RESTORE)
+    app.shell("KVORUM_RESTORE_FROM=/bucket/kvorum.snap " + RESTORE)
     assert connect().lrange(QUEUE, 0, -1) == JOBS and not connect().exists("before")
 
 

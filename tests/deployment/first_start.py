@@ -1,5 +1,6 @@
 """A machine that cannot build or start the cluster gets the reason before the compiler runs."""
 
+import json
 import os
 import re
 import subprocess

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Measures a large store of random values of 150 bytes. KVORUM_BIN names the binary.
 
-`cost` compares the cost of a SET in a small store and in a large one. `events` runs three nodes, and needs 14 GiB of memory.
-It fails after a failed request, or if a new member needs more than one snapshot.
+`cost` compares the cost of a SET in a small store and in a large one. `events` runs three nodes, and needs 14 GiB
+of memory. It fails after a failed request, or if a new member needs more than one snapshot.
 """
 
 import argparse
