@@ -340,7 +340,7 @@ fn pacer(calls: &[Call<'_>], end: Instant, deadline: Instant) -> impl Fn(&View<'
     let done = Cell::new(0);
     move |view| {
         let was_quick = calls.get(done.replace(done.get() + 1)).is_some_and(Call::is_quick);
-        if was_quick && done.get() % COMMANDS_PER_CLOCK_READ != 0 && !is_full(view) {
+        if was_quick && !done.get().is_multiple_of(COMMANDS_PER_CLOCK_READ) && !is_full(view) {
             return Pace::Go;
         }
         match Instant::now() {
