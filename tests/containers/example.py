@@ -21,7 +21,7 @@ for n in itertools.count(1):
     time.sleep(0.05)
 """
 APPLICATION = {
-    "image": "python:3.13-slim",
+    "image": "python:3.13-slim-bookworm",
     "command": ["python3", "-c", PROGRAM],
     "environment": {"KVORUM_PASSWORD": "${KVORUM_PASSWORD}", "PYTHONPATH": "/packages"},
     "volumes": [f"{pathlib.Path(redis.__file__).parents[1]}:/packages:ro"],
@@ -33,7 +33,7 @@ def check(directory):
         return shell(f"cd {directory}\n{script}")
 
     def writes():
-        lines = run("docker compose logs --no-log-prefix app 2>&1").splitlines()
+        lines = run("docker logs $(docker compose ps --all --quiet app) 2>&1").splitlines()
         assert all(line.isdigit() for line in lines), lines[-20:]
         return len(lines)
 
