@@ -665,7 +665,7 @@ def stats_cover_the_cluster(pages, cluster):
         return page.locator(".tile", has=page.get_by_role("heading", name=title, exact=True))
 
     for title, total in (("Operations", "40"), ("Hit ratio", "38 hits"), ("Expirations", "1"), ("Evictions", "0")):
-        expect(tile(title).locator(".note")).to_have_text(f"{total} in all")
+        expect(tile(title).locator(".note")).to_have_text(re.compile(f"^((now|overall) · )?{total} in all$"))
     for title, value in (("Hit ratio", "100.0 %"), ("Errors", "0"), ("Keys", "1")):
         expect(tile(title).locator(".figure")).to_have_text(value)
     for title in ("Operations", "Hit ratio", "Evictions", "Expirations", "WAL size", "Uptime"):
