@@ -406,6 +406,12 @@ fn a_lack_of_descriptors_is_waited_out() {
 
     let directory = tempfile::tempdir().expect("a directory");
     let mut node = Node::start(directory.path());
+    // The log creates its next segment after the start, and would reject writes for a moment if that fails.
+    eventually("the next segment", || {
+        let files = std::fs::read_dir(directory.path().join("wal")).ok()?.flatten();
+        let segments = files.filter(|file| file.path().extension().is_some_and(|kind| kind == "seg"));
+        (segments.count() >= 2).then_some(())
+    });
     // Lowered under way: at a start the node takes no more connections than it has descriptors for.
     let open = std::fs::read_dir(format!("/proc/{}/fd", node.id())).expect("Linux tells").count() as u64;
     let id = i32::try_from(node.id()).ok().and_then(Pid::from_raw).expect("a process id");
