@@ -24,6 +24,8 @@ IN_OWN_PROJECT = ["replace_redis", "three_nodes"]
 TRIAL_PORT = free_port()
 # The pages say that the results of these commands take a moment.
 POLLED = re.compile(r"cluster status|--list|promtool|INFO server|MGET before")
+# The page on monitoring says that these alerts may appear too.
+FURTHER_ALERTS = re.compile(r"^Kvorum(FrequentElections|SlowDisk)$", re.MULTILINE)
 REPLACEMENTS = {
     "docker compose build": BUILD,
     "docker build -f docker/Dockerfile --target redis -t kvorum:redis .": f"docker image inspect {KVORUM} >/dev/null",
@@ -85,7 +87,8 @@ class Terminal:
         deadline = time.monotonic() + (90 if POLLED.search(script) else 0)
         while True:
             done = self.run(script)
-            if done.returncode == 0 and step.matches(done.stdout.replace("s3://backups", "s3://my-bucket")):
+            printed = FURTHER_ALERTS.sub("", done.stdout).replace("s3://backups", "s3://my-bucket")
+            if done.returncode == 0 and step.matches(printed):
                 break
             assert time.monotonic() < deadline, f"{script}\n{done.stdout}{done.stderr}\nThe page has:\n{step.output}"
             time.sleep(1)
@@ -126,8 +129,8 @@ def in_checkout():
         with trial(user):
             for number, page in enumerate(IN_CHECKOUT, 1):
                 user.follow(page)
-                # No page may lose or roll back a write to the real cluster.
-                user.check(Step("sh", "", f"(integer) {number}"), f"redis-cli -p {REDIS_PORT} INCR pages")
+                # No page may lose or roll back a write to the real cluster. The pages count the keys of database 0.
+                user.check(Step("sh", "", f"(integer) {number}"), f"redis-cli -p {REDIS_PORT} -n 1 INCR pages")
 
 
 def in_own_project():

@@ -36,7 +36,7 @@ def steps(page):
 
 def _lines(text):
     lines = [" ".join(line.split()) for line in text.splitlines() if line.strip()]
-    return [line if re.match(r'"|\((?!no prefix)|\d+\)|healthy|degraded', line) else _masked(line) for line in lines]
+    return [line if re.match(r'"|\(|\d+\)|healthy|degraded', line) else _masked(line) for line in lines]
 
 
 def _masked(line):
