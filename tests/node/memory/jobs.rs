@@ -50,10 +50,13 @@ fn pages_never_displace_jobs() {
     assert!(class(&node, "last").1 > 0);
     // The next eviction would take such a key itself. The second command goes through a round.
     let page = "p".repeat(MIB);
+    // The capacity rises when other memory is freed, so each attempt fills the store with new jobs.
+    let mut written = 90;
     for command in [format!("SET large {page}"), format!("APPEND large {page}")] {
         eventually("the store is full", || {
             link.check(&[(&format!("RPUSH queue {page}"), "1"), ("DEL queue", "1")]);
-            add_jobs(&mut link, 90..92).unwrap();
+            add_jobs(&mut link, written..written + 2).unwrap();
+            written += 2;
             link.call("DEL large");
             link.call(&command).starts_with("-OOM").then_some(())
         });
