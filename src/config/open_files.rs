@@ -50,12 +50,13 @@ pub(crate) fn fit_listeners(mut config: Config, files: Option<u64>, listeners: L
         ("resp.max_connections", &mut config.resp.max_connections, wanted_by_resp, resp),
     ] {
         if max_connections < wanted {
-            tracing::warn!(
-                max_connections,
-                wanted,
-                files,
-                "the open file limit allows fewer connections than {setting}"
-            );
+            let message = format!("the open file limit allows fewer connections than {setting}");
+            // A common limit of 20,000 files is just short of both defaults, which is no cause for a warning.
+            if max_connections < wanted - wanted / 10 {
+                tracing::warn!(max_connections, wanted, files, "{message}");
+            } else {
+                tracing::info!(max_connections, wanted, files, "{message}");
+            }
             *limit = max_connections;
         }
     }

@@ -445,6 +445,17 @@ fn both_protocols_share_the_spare_files() {
     assert!(!node.terminate().said.contains("cannot accept connections"));
 }
 
+/// Goal: a limit that costs a few connections is no cause for a warning at each start.
+#[test]
+fn a_nearly_sufficient_file_limit_is_no_warning() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let mut command = Command::new("sh");
+    command.args(["-c", "ulimit -n 1000 && exec \"$0\" \"$@\"", PROGRAM]);
+    let mut node = Node::try_start(command, directory.path(), &[("http.max_connections", "750")]).unwrap();
+    let line = node.wait_for("the open file limit allows fewer connections than http.max_connections");
+    assert_eq!((&line["level"], &line["max_connections"]), (&"INFO".into(), &744.into()));
+}
+
 /// Goal: where the system allows few open files, connections are limited to leave the log its own.
 #[test]
 fn connections_leave_the_log_its_files() {
@@ -453,7 +464,7 @@ fn connections_leave_the_log_its_files() {
     command.args(["-c", "ulimit -n 100 && exec \"$0\" \"$@\"", PROGRAM]);
     let mut node = Node::try_start(command, directory.path(), &[]).expect("100 are enough to start");
     let warning = node.wait_for("the open file limit allows fewer connections than http.max_connections");
-    assert_eq!(warning["max_connections"], 50);
+    assert_eq!((&warning["level"], &warning["max_connections"]), (&"WARN".into(), &50.into()));
     let many: Vec<TcpStream> = (0..200).filter_map(|_| TcpStream::connect(node.address()).ok()).collect();
     assert_eq!(node.put("/v1/kv/k", b"v").status, 201, "room is made");
     drop(many);
