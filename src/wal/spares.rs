@@ -57,6 +57,15 @@ pub enum Lack {
     Files,
 }
 
+impl Lack {
+    fn resource(self) -> &'static str {
+        match self {
+            Lack::Space => "free space",
+            Lack::Files => "file descriptors",
+        }
+    }
+}
+
 /// Makes and removes segment files in the background.
 #[derive(Debug)]
 pub(super) struct Spares {
@@ -276,7 +285,8 @@ impl Spares {
                 state.lacks += u64::from(began);
                 self.changed.notify_all();
                 if began {
-                    let told = || tracing::warn!(%error, "the log has no free space for its next segment");
+                    let resource = lack.resource();
+                    let told = || tracing::warn!(%error, "the log has no {resource} for its next segment");
                     MutexGuard::unlocked(state, told);
                 }
                 self.changed.wait_for(state, CREATE_RETRY_DELAY);
@@ -316,8 +326,9 @@ impl Spares {
             });
         // Another segment may have been requested meanwhile.
         if has_room && state.shortage.is_none() && state.wanted.is_none() {
+            let resource = if lacks_space { Lack::Space } else { Lack::Files }.resource();
             self.lack.set(None);
-            let told = || tracing::info!("the log has free space for its next segment again");
+            let told = || tracing::info!("the log has {resource} for its next segment again");
             MutexGuard::unlocked(state, told);
         }
         self.lack().is_none() || state.wanted.is_some() || !state.removals.is_empty() || state.ending
