@@ -8,7 +8,9 @@ use std::path::Path;
 use std::time::Duration;
 
 use crate::failover::HASTENED;
-use crate::harness::cluster::{Cluster, cluster, id, leader_of, members, removed, serves, settled};
+use crate::harness::cluster::{
+    Cluster, await_ready, cluster, id, leader_of, members, removed, serves, settled,
+};
 use crate::harness::{Node, eventually};
 
 fn copy(from: &Path, to: &Path) {
@@ -47,6 +49,30 @@ fn an_emptied_node_replaces_the_silent_one_of_its_name() {
     settled(&nodes[0], 3, 3);
     serves(&nodes, "after");
     assert_eq!(nodes[2].get("/v1/kv/before-0").status, 200);
+    await_ready(&nodes[2]);
+}
+
+/// Goal: an orchestrator stops no further voter while a lost one awaits its replacement.
+#[test]
+fn a_replacement_is_ready_once_it_votes() {
+    let places = Cluster::of(3, 3).with("cluster.replace_after_s", "3600");
+    let mut nodes = places.start_all();
+    let wiped = (leader_of(&nodes) + 1) % 3;
+    let old = id(&nodes[wiped]);
+    serves(&nodes, "before");
+    nodes.remove(wiped).kill();
+    fs::remove_dir_all(places.path(wiped)).unwrap();
+    let back = places.start(wiped);
+    eventually("it has the data", || (back.get("/v1/kv/before-0").status == 200).then_some(()));
+    let problem = back.get("/readyz").problem(503, "unavailable");
+    assert!(problem["detail"].as_str().unwrap().contains("does not vote"), "{problem}");
+    assert_eq!(back.get("/v1/stats").json()["raft"]["ready"], false);
+
+    eventually("the lost member is removed", || {
+        nodes[0].client(&["cluster", "remove", &old.to_string()]).status.success().then_some(())
+    });
+    settled(&nodes[0], 3, 3);
+    await_ready(&back);
 }
 
 /// Goal: of two processes with the same identity, the members ignore the second.

@@ -53,6 +53,7 @@ impl Node {
                 && !self.group.leader.is_blocked()
                 && has_data
                 && !is_stuck
+                && !self.awaits_replacement()
                 && self.group.replica.applied_index() + READY_MAX_LAG_ENTRIES
                     >= self.group.hard_state.committed()
                 && !self.group.replica.diverged.load(Ordering::Relaxed)
@@ -65,6 +66,17 @@ impl Node {
     /// The name of this member: its address for peers. Empty if it listens to none.
     pub(crate) fn name(&self) -> &str {
         &self.group.members.config.advertise
+    }
+
+    /// Whether this node waits to replace a lost voter of its name. If it counted as ready, a disruption budget would let
+    /// a second voter stop.
+    pub(crate) fn awaits_replacement(&self) -> bool {
+        let membership = self.group.leader.membership();
+        let own = self.group.leader.node;
+        let is_namesake = |id| membership.get_node(&id).is_some_and(|voter| *voter.advertise == *self.name());
+        membership.get_node(&own).is_some_and(|member| !member.learner)
+            && membership.voter_ids().all(|id| id != own)
+            && membership.voter_ids().any(is_namesake)
     }
 
     /// Whether the cluster has no other voter.

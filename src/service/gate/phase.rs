@@ -227,6 +227,9 @@ impl Gate {
             Ok(_) if self.leaving.load(Ordering::Relaxed) => {
                 Some(Error::Unavailable("the node is leaving its cluster"))
             }
+            Ok(kv) if kv.node.awaits_replacement() => Some(Error::Unavailable(
+                "the node does not vote until it has replaced the lost member of its name",
+            )),
             // Before the lockout: a node that is still joining does not know the feature level of its cluster.
             Ok(kv) if !kv.node.status().ready => Some(NOT_READY),
             Ok(kv) => {
