@@ -411,11 +411,14 @@ impl Formation {
     ) -> Result<NewMember, OpenError> {
         let identity = self.bootstrap.directory.first_identity()?;
         let name = &self.bootstrap.name;
-        let own =
-            Member { incarnation: identity.incarnation, advertise: name.advertise.clone(), learner: false };
+        let own = Member {
+            incarnation: identity.incarnation,
+            advertise: name.advertise.as_str().into(),
+            learner: false,
+        };
         let others = incarnations.iter().map(|(seed, incarnation)| Member {
             incarnation: *incarnation,
-            advertise: seed.clone(),
+            advertise: seed.as_str().into(),
             learner: false,
         });
         // The largest odd number of seeds are the first voters. The others join later.
@@ -423,7 +426,7 @@ impl Formation {
         let founders: BTreeMap<u64, Member> =
             (identity.node..).zip([own].into_iter().chain(others).take(voters)).collect();
         self.bootstrap.directory.save_founders(&founders, level)?;
-        let names: BTreeSet<_> = founders.values().map(|member| member.advertise.clone()).collect();
+        let names: BTreeSet<_> = founders.values().map(|member| member.advertise.to_string()).collect();
         tracing::info!(cluster = format!("{:032x}", identity.cluster), ?names, "this node creates a cluster");
         if let Some((beginning, _)) = self.resolved.get().cloned().flatten() {
             let directory = self.bootstrap.directory.clone();

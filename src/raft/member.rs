@@ -1,6 +1,7 @@
 //! Members: their record in the membership, their random ids, and their addresses.
 
 use std::net::{Ipv4Addr, Ipv6Addr};
+use std::sync::Arc;
 
 /// Longest name of a host, in bytes (RFC 1035).
 const MAX_HOST_BYTES: usize = 253;
@@ -10,8 +11,9 @@ const MAX_HOST_BYTES: usize = 253;
 pub(crate) struct Member {
     /// Random and constant for the life of its data directory.
     pub incarnation: u128,
-    /// The address at which peers reach it; empty if it is alone and listens to no peer.
-    pub advertise: String,
+    /// The address at which peers reach it; empty if it is alone and listens to no peer. openraft clones the record
+    /// for each heartbeat and commit.
+    pub advertise: Arc<str>,
     /// Whether it never votes: a read replica.
     pub learner: bool,
 }

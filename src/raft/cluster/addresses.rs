@@ -20,7 +20,7 @@ impl Members {
     ) -> Result<(), ClusterError> {
         let mut others = effective.nodes().filter(|(id, _)| node != Some(**id));
         let taken = others.find(|(id, member)| {
-            member.advertise == address
+            *member.advertise == *address
                 && (**id == self.leader.node || self.unanswered_for(**id) < PRESENCE_TIMEOUT)
         });
         match taken {
@@ -63,7 +63,7 @@ impl Members {
         let me = self.leader.roster.me();
         // A founder that stopped before its first entry arrived does not know its own record.
         let known = effective.get_node(&me.node);
-        if known.is_some_and(|known| known.advertise == self.config.advertise) {
+        if known.is_some_and(|known| *known.advertise == self.config.advertise) {
             return;
         }
         let join = Join {

@@ -158,7 +158,7 @@ impl Members {
         let effective = self.effective().await?;
         let known = member_of(&effective, incarnation);
         if let Some((node, member)) = &known
-            && member.advertise == join.name
+            && *member.advertise == join.name
             && self.is_certain(*node).await?
         {
             return Ok(self.joined(*node));
@@ -195,7 +195,7 @@ impl Members {
                 );
                 return Err(ClusterError::Refused(what));
             }
-            let member = Member { incarnation, advertise: join.name, learner: join.learner };
+            let member = Member { incarnation, advertise: join.name.into(), learner: join.learner };
             if member.advertise.is_empty() {
                 return Err(ClusterError::Refused("it advertises no address".into()));
             }
@@ -219,7 +219,7 @@ impl Members {
             }
             self.check_address(&effective, None, &member.advertise)?;
             let node = self.new_id().await?;
-            tracing::info!(node, advertise = member.advertise, "a node joins the cluster");
+            tracing::info!(node, advertise = &*member.advertise, "a node joins the cluster");
             self.change(ChangeMembers::AddNodes(BTreeMap::from([(node, member)])), true).await?;
             Ok(node)
         })
@@ -234,7 +234,7 @@ impl Members {
     }
 
     async fn set(&self, node: u64, member: Member) -> Result<(), ClusterError> {
-        tracing::info!(node, advertise = member.advertise, "a member has a new address");
+        tracing::info!(node, advertise = &*member.advertise, "a member has a new address");
         self.change(ChangeMembers::SetNodes(BTreeMap::from([(node, member)])), true).await
     }
 
@@ -355,9 +355,9 @@ impl Members {
             return self.change(ChangeMembers::ReplaceAllVoters(wanted), true).await;
         }
         if let Some(member) = effective.get_node(&own)
-            && member.advertise != self.config.advertise
+            && *member.advertise != self.config.advertise
         {
-            let advertise = self.config.advertise.clone();
+            let advertise = self.config.advertise.as_str().into();
             return self.set(own, Member { advertise, ..member.clone() }).await;
         }
         let metrics = self.raft.metrics().borrow_watched().clone();
@@ -368,7 +368,7 @@ impl Members {
             .filter(|(id, _)| self.is_present(**id) && self.has_caught_up(&metrics, **id))
             .map(|(id, member)| (*id, member))
             .collect();
-        let is_named = |id: u64, name: &str| effective.get_node(&id).is_some_and(|m| m.advertise == name);
+        let is_named = |id: u64, name: &str| effective.get_node(&id).is_some_and(|m| *m.advertise == *name);
         for (node, member) in &newcomers {
             let replaced = voters.iter().copied().find(|voter| {
                 is_named(*voter, &member.advertise) && self.silent_for(*voter) >= self.config.replace_after
@@ -379,7 +379,7 @@ impl Members {
                 tracing::info!(
                     old,
                     new = node,
-                    name = member.advertise,
+                    name = &*member.advertise,
                     "an unresponsive member was replaced"
                 );
                 return Ok(());

@@ -89,7 +89,7 @@ impl Notices {
             if trouble.is_due(SLOWNESS_DELAY) {
                 tracing::warn!(
                     member = id,
-                    address = member.advertise,
+                    address = &*member.advertise,
                     reason,
                     "a member is too slow: requests may time out"
                 );
@@ -142,7 +142,12 @@ impl Notices {
                 let away_s = self.members.remove(id).and_then(|trouble| trouble.lasted_s());
                 // A member that was rolled back responds, but it is rejected.
                 if let Some(away_s) = away_s.filter(|_| members.leader.roster.rolled_back(*id).is_none()) {
-                    tracing::info!(member = id, address = member.advertise, away_s, "a member follows again");
+                    tracing::info!(
+                        member = id,
+                        address = &*member.advertise,
+                        away_s,
+                        "a member follows again"
+                    );
                 }
                 continue;
             };
@@ -156,7 +161,7 @@ impl Notices {
             if trouble.is_due(delay) {
                 let what =
                     if answers { "a member does not accept entries" } else { "a member does not respond" };
-                tracing::warn!(member = id, address = member.advertise, reason, "{what}");
+                tracing::warn!(member = id, address = &*member.advertise, reason, "{what}");
             }
         }
     }

@@ -108,7 +108,7 @@ impl Members {
             let hung_disk = (leads && self.has_hung_disk(id)).then(|| HUNG_DISK.to_owned());
             MemberOverview {
                 node: id,
-                name: member.advertise.clone(),
+                name: member.advertise.to_string(),
                 voter: effective.voter_ids().any(|voter| voter == id),
                 learner: member.learner,
                 silent_ms: if is_own { Some(0) } else { silences.get(&id).copied().filter(|_| leads) },
@@ -348,6 +348,6 @@ pub(crate) async fn answer_membership_query(
     let applied = barrier.replica.applied.lock();
     let member = applied.membership.get_node(&asked.node);
     let gone = member.is_none_or(|member| member.incarnation != u128::from(asked.incarnation));
-    let replaced = applied.membership.nodes().any(|(_, member)| member.advertise == asked.name);
+    let replaced = applied.membership.nodes().any(|(_, member)| *member.advertise == asked.name);
     MembershipReply { gone, replaced: gone && replaced }
 }

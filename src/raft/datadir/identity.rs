@@ -329,7 +329,7 @@ impl Directory {
         let founders = self.read::<JoinFile>(JOIN)?.map(|join| join.founders).unwrap_or_default();
         let member = |founder: FounderFile| {
             let incarnation = self.id(JOIN, &founder.incarnation)?;
-            Ok((founder.node, Member { incarnation, advertise: founder.advertise, learner: false }))
+            Ok((founder.node, Member { incarnation, advertise: founder.advertise.into(), learner: false }))
         };
         founders.into_iter().map(member).collect()
     }
@@ -345,7 +345,7 @@ impl Directory {
         let founder = |(node, member): (&u64, &Member)| FounderFile {
             node: *node,
             incarnation: hex(member.incarnation),
-            advertise: member.advertise.clone(),
+            advertise: member.advertise.to_string(),
         };
         join.founders = founders.iter().map(founder).collect();
         join.level = Some(level.0);

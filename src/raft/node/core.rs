@@ -121,7 +121,7 @@ async fn begin(raft: &Raft, host: &Host, advertise: &str) -> Result<bool, OpenEr
         let mut founders = host.directory.founders()?;
         if founders.is_empty() {
             let incarnation = identity.incarnation;
-            let advertise = advertise.to_owned();
+            let advertise = advertise.into();
             founders.insert(identity.node, Member { incarnation, advertise, learner: false });
         }
         raft.initialize(founders).await.map_err(core_error)?;

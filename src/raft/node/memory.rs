@@ -193,7 +193,7 @@ impl Group {
         let membership = self.leader.membership();
         tracing::warn!(
             member = warnings.short_member,
-            address = warnings.short_member.and_then(|id| Some(membership.get_node(&id)?.advertise.as_str())),
+            address = warnings.short_member.and_then(|id| Some(&*membership.get_node(&id)?.advertise)),
             held_bytes,
             "a member is short of memory: the store evicts only normal keys for it, and then rejects writes that add data"
         );

@@ -140,7 +140,7 @@ fn read_member(input: &mut &[u8]) -> Option<(u64, Member)> {
         return None;
     }
     let incarnation = u128::from_be_bytes(*incarnation);
-    Some((id, Member { incarnation, advertise: advertise.to_owned(), learner }))
+    Some((id, Member { incarnation, advertise: advertise.into(), learner }))
 }
 
 fn malformed(what: &str) -> io::Error {
@@ -159,7 +159,7 @@ mod tests {
     fn every_kind_of_payload_survives() {
         let members = BTreeMap::from([
             (1, Member { incarnation: 7, advertise: "a:7000".into(), learner: false }),
-            (2, Member { incarnation: u128::MAX, advertise: String::new(), learner: true }),
+            (2, Member { incarnation: u128::MAX, advertise: "".into(), learner: true }),
         ]);
         let membership = Membership::new(vec![BTreeSet::from([1]), BTreeSet::from([1, 2])], members);
         let payloads = [
