@@ -156,7 +156,7 @@ def check_two_shards(client):
     assert len(before) == 2 and min(before) > 0
     lose_volumes()
     # During an election, the error names that instead.
-    attempt = f"! {RESTORE}docker compose logs shard-add"
+    attempt = f"! {RESTORE}\ndocker compose logs shard-add"
     eventually("the command in the log", lambda: "shard add kvorum-1:7000 --yes --force" in shell(attempt))
     shell(manual("--yes --force"))
     assert counts() == before
