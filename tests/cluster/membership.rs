@@ -167,7 +167,7 @@ fn the_leader_leaves_during_a_removal() {
         .with("raft.election_max_ms", "3000");
     let disk = SlowDisk::at(places.directory_of("slow"));
     let starting = [0, 1, 2].map(|n| places.try_begin_with(n, &shim::variables(Some(&disk), &[])));
-    let nodes = starting.map(|node| node.join().expect("no panic").expect("it starts"));
+    let mut nodes = starting.map(|node| node.join().expect("no panic").expect("it starts"));
     settled(&nodes[0], 3, 3);
     let leader_index = leader_of(&nodes);
     let leader = &nodes[leader_index];
@@ -191,6 +191,11 @@ fn the_leader_leaves_during_a_removal() {
     assert!(leaving.wait().expect("it ends").success());
     settled(survivor, 1, 1);
     assert_eq!(survivor.get("/v1/kv/k").body, b"v");
+    // On these slow disks the removal could also finish during the transfer, so its success does not show the order.
+    nodes[leader_index].wait_for("this leader transfers leadership");
+    let said = nodes[leader_index].said();
+    let (before, _) = said.split_once("this leader transfers leadership").unwrap();
+    assert!(before.contains("a member was removed"), "{said}");
 }
 
 /// The table that a person reads, and the document for programs.
