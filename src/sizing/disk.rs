@@ -80,13 +80,13 @@ impl Sizing {
         // A small store under heavy writes takes about ten snapshots a second at most.
         let data_bytes = load.data_bytes.max(load.log_bytes_per_s / 8);
         let wanted_interval = if has_long_log {
-            (data_bytes / 4 * 5).max(BASE_EVERY_BYTES)
+            (data_bytes / 4).saturating_mul(5).max(BASE_EVERY_BYTES)
         } else {
             (data_bytes / 4 * 3).max(MIN_SEGMENT_BYTES)
         };
         // A log holds up to three intervals.
-        let interval =
-            wanted_interval.min((self.spare_log_bytes(3 * load.data_bytes) / 3).max(BASE_EVERY_BYTES));
+        let spare_bytes = self.spare_log_bytes(load.data_bytes.saturating_mul(3));
+        let interval = wanted_interval.min((spare_bytes / 3).max(BASE_EVERY_BYTES));
         // On a disk, a snapshot is not worth its writes before the log is as long as the store.
         let max_interval =
             if self.is_on_tmpfs { self.log_share() } else { self.log_share().max(load.data_bytes) };
@@ -252,6 +252,15 @@ mod tests {
         );
         let single = Sizing { has_peers: false, ..member };
         assert_eq!([400 * MIB, 4 * GIB].map(|data| interval(single, data)), [300 * MIB, 3 * GIB]);
+    }
+
+    /// Goal: `config show` asks for the sizes of a full store, which may have no limit.
+    #[test]
+    fn a_store_beyond_the_disk_has_the_base_interval() {
+        for has_peers in [false, true] {
+            let sizing = Sizing { has_peers, ..member(1_000 * GIB, 900 * GIB) };
+            assert_eq!([u64::MAX / 3 + 1, u64::MAX].map(|data| interval(sizing, data)), [512 * MIB; 2]);
+        }
     }
 
     #[test]
