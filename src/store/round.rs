@@ -26,6 +26,9 @@ use crate::model::{
 use crate::store::collection::Collection;
 use crate::store::keyspace::{Keyspace, Payload, Record, Totals, WINDOW, cost_of};
 
+/// The records of this many keys fit into a CPU cache of 1 MiB.
+const CPU_CACHE_KEYS: u64 = 4_096;
+
 impl Store {
     /// A view at `now` for `principal`, with these keys. The store judges the space for its changes later.
     pub(crate) fn view(
@@ -81,10 +84,18 @@ impl Store {
 
     /// Looks ahead at keys that a view is about to [fetch](Store::fetch), so that their cache misses overlap.
     pub(crate) fn warm_fetches<'a>(&self, keys: impl Iterator<Item = (Database, &'a [u8])>) {
+        if self.fits_cpu_cache() {
+            return;
+        }
         let mut keys = keys.peekable();
         while let Some(keyspace) = keys.peek().and_then(|(database, _)| self.databases.get(*database)) {
             keyspace.warm_for_read(keys.by_ref().take(WINDOW).map(|(_, key)| key));
         }
+    }
+
+    /// Whether a look ahead would only hash each key once more.
+    fn fits_cpu_cache(&self) -> bool {
+        self.databases.totals().keys <= CPU_CACHE_KEYS
     }
 
     pub(super) fn space(&self) -> Space {
@@ -145,7 +156,7 @@ impl Store {
         let limits = self.limits(&self.settings);
         let steps = steps(round);
         for (number, (mutation, step)) in round.mutations.iter().zip(&steps).enumerate() {
-            if number % WINDOW == 0 && steps.len() > 2 {
+            if number % WINDOW == 0 && steps.len() > 2 && !self.fits_cpu_cache() {
                 let next = round.mutations[number..].iter().zip(&steps[number..]).take(WINDOW);
                 let first_uses = next.filter(|(_, step)| !matches!(step, Step::Joined));
                 self.warm_keys(first_uses.filter_map(|(mutation, _)| mutation.keys().next()));
