@@ -8,6 +8,8 @@
 use std::collections::VecDeque;
 use std::future::poll_fn;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::{Acquire, Release};
 use std::task::{Context, Poll, Waker, ready};
 
 use openraft::OptionalSend;
@@ -25,11 +27,17 @@ pub(crate) struct Sender<T>(Arc<Shared<T>>);
 
 pub(crate) struct WeakSender<T>(Arc<Shared<T>>);
 
-pub(crate) struct Receiver<T>(Arc<Shared<T>>);
+pub(crate) struct Receiver<T> {
+    shared: Arc<Shared<T>>,
+    /// A copy of the waker that it has last left in the queue.
+    waker: Option<Waker>,
+}
 
 struct Shared<T> {
     capacity: usize,
     queue: Mutex<Queue<T>>,
+    /// Whether the queue has a waker, and so is empty and open. It changes only under the lock.
+    is_waiting: AtomicBool,
     /// Notified when the queue stops being full.
     has_space: Notify,
 }
@@ -50,8 +58,10 @@ impl async_runtime::Mpsc for Mpsc {
     fn channel<T: OptionalSend>(capacity: usize) -> (Sender<T>, Receiver<T>) {
         let queue =
             Mutex::new(Queue { messages: VecDeque::new(), senders: 1, has_receiver: true, waker: None });
-        let shared = Arc::new(Shared { capacity: capacity.max(1), queue, has_space: Notify::new() });
-        (Sender(Arc::clone(&shared)), Receiver(shared))
+        let is_waiting = AtomicBool::new(false);
+        let shared =
+            Arc::new(Shared { capacity: capacity.max(1), queue, is_waiting, has_space: Notify::new() });
+        (Sender(Arc::clone(&shared)), Receiver { shared, waker: None })
     }
 }
 
@@ -70,15 +80,40 @@ impl<T> Shared<T> {
         queue.messages.pop_front()
     }
 
-    fn poll_recv(&self, context: &mut Context<'_>) -> Poll<Option<T>> {
-        let mut queue = self.queue.lock();
+    fn take_waker(&self, queue: &mut Queue<T>) -> Option<Waker> {
+        self.is_waiting.store(false, Release);
+        queue.waker.take()
+    }
+}
+
+impl<T> Receiver<T> {
+    #[inline]
+    fn poll_recv(&mut self, context: &mut Context<'_>) -> Poll<Option<T>> {
+        if self.shared.is_waiting.load(Acquire) && self.will_wake(context) {
+            return Poll::Pending;
+        }
+        self.poll_queue(context)
+    }
+
+    fn will_wake(&self, context: &Context<'_>) -> bool {
+        self.waker.as_ref().is_some_and(|waker| waker.will_wake(context.waker()))
+    }
+
+    #[inline(never)]
+    fn poll_queue(&mut self, context: &mut Context<'_>) -> Poll<Option<T>> {
+        let mut queue = self.shared.queue.lock();
         if !queue.messages.is_empty() || queue.senders == 0 {
             ready!(poll_proceed(context)).made_progress();
-            return Poll::Ready(self.pop(&mut queue));
+            return Poll::Ready(self.shared.pop(&mut queue));
         }
-        if !queue.waker.as_ref().is_some_and(|waker| waker.will_wake(context.waker())) {
-            queue.waker = Some(context.waker().clone());
+        queue.waker = Some(context.waker().clone());
+        self.shared.is_waiting.store(true, Release);
+        if queue.messages.capacity() > KEPT_MESSAGES {
             queue.messages.shrink_to(KEPT_MESSAGES);
+        }
+        drop(queue);
+        if !self.will_wake(context) {
+            self.waker = Some(context.waker().clone());
         }
         Poll::Pending
     }
@@ -95,7 +130,7 @@ impl<T: OptionalSend> MpscSender<Mpsc, T> for Sender<T> {
                 }
                 if queue.messages.len() < self.0.capacity {
                     queue.messages.push_back(message);
-                    break queue.waker.take();
+                    break self.0.take_waker(&mut queue);
                 }
             }
             Box::pin(self.0.wait_for_space()).await;
@@ -123,7 +158,7 @@ impl<T> Drop for Sender<T> {
         let mut queue = self.0.queue.lock();
         queue.senders -= 1;
         if queue.senders == 0
-            && let Some(waker) = queue.waker.take()
+            && let Some(waker) = self.0.take_waker(&mut queue)
         {
             drop(queue);
             waker.wake();
@@ -150,26 +185,29 @@ impl<T> Clone for WeakSender<T> {
 
 impl<T: OptionalSend> MpscReceiver<T> for Receiver<T> {
     fn recv(&mut self) -> impl Future<Output = Option<T>> + OptionalSend {
-        poll_fn(|context| self.0.poll_recv(context))
+        poll_fn(|context| self.poll_recv(context))
     }
 
     fn try_recv(&mut self) -> Result<T, TryRecvError> {
-        let mut queue = self.0.queue.lock();
+        if self.shared.is_waiting.load(Acquire) {
+            return Err(TryRecvError::Empty);
+        }
+        let mut queue = self.shared.queue.lock();
         let error = if queue.senders == 0 { TryRecvError::Disconnected } else { TryRecvError::Empty };
-        self.0.pop(&mut queue).ok_or(error)
+        self.shared.pop(&mut queue).ok_or(error)
     }
 }
 
 impl<T> Drop for Receiver<T> {
     fn drop(&mut self) {
-        let mut queue = self.0.queue.lock();
+        let mut queue = self.shared.queue.lock();
         queue.has_receiver = false;
         queue.waker = None;
         // A dropped message tells its caller that no response will come. It may also hold a sender, which needs the lock.
         let messages = std::mem::take(&mut queue.messages);
         drop(queue);
         drop(messages);
-        self.0.has_space.notify_waiters();
+        self.shared.has_space.notify_waiters();
     }
 }
 
@@ -212,6 +250,19 @@ mod tests {
         drop(receiver);
         assert_eq!(Arc::strong_count(&message), 1);
         assert!(timeout(TIMEOUT, blocked).await.unwrap().unwrap().is_err());
+    }
+
+    /// Goal: a receiver that has waited in one task wakes the task that has it now, for a message and for the end.
+    #[tokio::test(start_paused = true)]
+    async fn a_moved_receiver_wakes_its_new_task() {
+        let (sender, mut receiver) = Mpsc::channel(1);
+        assert!(timeout(TIMEOUT, receiver.recv()).await.is_err());
+        let mut moved = tokio::spawn(async move { [receiver.recv().await, receiver.recv().await] });
+        assert!(timeout(TIMEOUT, &mut moved).await.is_err());
+        sender.send(1).await.unwrap();
+        assert!(timeout(TIMEOUT, &mut moved).await.is_err());
+        drop(sender);
+        assert_eq!(timeout(TIMEOUT, moved).await.unwrap().unwrap(), [Some(1), None]);
     }
 
     /// Goal: a task whose channel is always ready does not keep heartbeats from their thread.

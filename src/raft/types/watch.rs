@@ -114,9 +114,16 @@ impl State {
         let mut wakers = self.wakers.lock();
         self.has_waiters.store(false, SeqCst);
         self.generation.fetch_add(1, SeqCst);
-        let taken = std::mem::take(&mut *wakers);
-        drop(wakers);
-        taken.into_iter().for_each(|(_, waker)| waker.wake());
+        // Most values have one waiter, and the slab then keeps its memory.
+        if wakers.len() == 1 {
+            let only = wakers.drain().next();
+            drop(wakers);
+            only.into_iter().for_each(Waker::wake);
+        } else {
+            let taken = std::mem::take(&mut *wakers);
+            drop(wakers);
+            taken.into_iter().for_each(|(_, waker)| waker.wake());
+        }
     }
 }
 
