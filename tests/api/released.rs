@@ -1,4 +1,4 @@
-//! The public items of 75ef1ffc. `generate.py` writes this file; do not edit it.
+//! The public items of 71785147. `generate.py` writes this file; do not edit it.
 
 #[rustfmt::skip]
 use kvorum::{app, auth, cli, clock, config, disk, docs, history, http, kubernetes, model, net, raft, resp, service, shutdown, store, telemetry, ui, wal};
@@ -152,7 +152,7 @@ call! { disk::replace, (&dyn disk::Disk, &std::path::Path, &str, &[u8]) -> std::
 
 compiles! { { use kvorum::docs::{architecture, backup, benchmarks, cluster, command_line, configuration, connect, dashboard, data_types, docker, grpc, guarantees, guide, hosts, http, kubernetes, kubernetes_shards, memory, metrics, migration, opentelemetry, operations, proxies, pubsub, redis, redis_cluster, redis_commands, redis_files, redis_server, redis_tools, runbooks, scripts, security, sharding, testing, tls, tuning, undo, upgrade, watch}; } }
 
-compiles! { { use kvorum::docs::guide::{backup, connect, kubernetes, monitor, queues, replace_redis, size, start, three_nodes, undo, upgrade}; } }
+compiles! { { use kvorum::docs::guide::{backup, connect, first_start, kubernetes, monitor, queues, replace_redis, size, start, three_nodes, trial, undo, upgrade}; } }
 
 compiles! { { use kvorum::history::{Ask, Audit, Config, Durations, FIGURES, Figure, History, Kind, Sample, Slow}; } }
 literal! { history::Ask:  }

@@ -62,7 +62,7 @@ fn a_cluster_of_the_last_release_upgrades_and_rolls_back() {
 #[ignore = "needs the last release in KVORUM_RELEASED_BIN: `.ci/run full` runs it"]
 fn redis_commands_work_throughout_an_upgrade() {
     // A cluster of the release may not have raised its level yet.
-    for level in [4, 5, 6] {
+    for level in [4, 5, 6, 7] {
         upgrade_under_commands(level);
     }
 }

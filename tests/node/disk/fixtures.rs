@@ -17,7 +17,7 @@ use crate::harness::{Node, eventually, program, wait_for_value};
 use crate::redis_server::server::Server;
 
 /// Each archive, and its feature level.
-const ARCHIVES: [(&str, u16); 11] = [
+const ARCHIVES: [(&str, u16); 12] = [
     ("level-1", 1),
     ("level-2", 2),
     ("level-3", 3),
@@ -29,10 +29,11 @@ const ARCHIVES: [(&str, u16); 11] = [
     ("level-7-0.4.0", 7),
     ("level-7-75ef1ffc", 7),
     ("level-8-0.5.0", 8),
+    ("level-8-71785147", 8),
 ];
 
 /// The archives that also have two shards.
-const SHARDED_ARCHIVES: [&str; 7] = [
+const SHARDED_ARCHIVES: [&str; 8] = [
     "level-4-097e722",
     "level-5-fbadf58",
     "level-6-0.3.0",
@@ -40,11 +41,12 @@ const SHARDED_ARCHIVES: [&str; 7] = [
     "level-7-0.4.0",
     "level-7-75ef1ffc",
     "level-8-0.5.0",
+    "level-8-71785147",
 ];
 
 /// The archives that also have volumes of `redis-server` and a line of backups.
-const DEPLOYED_ARCHIVES: [&str; 4] =
-    ["level-6-b1642af", "level-7-0.4.0", "level-7-75ef1ffc", "level-8-0.5.0"];
+const DEPLOYED_ARCHIVES: [&str; 5] =
+    ["level-6-b1642af", "level-7-0.4.0", "level-7-75ef1ffc", "level-8-0.5.0", "level-8-71785147"];
 
 /// The amount that a restore adds to every version.
 const RESTORE_OFFSET: u64 = 1 << 32;
