@@ -14,9 +14,9 @@ use super::phase::Gate;
 use crate::boxed::join_all;
 use crate::history::{Durations, FIGURES, FullSample, Sample};
 use crate::model::{Level, NodeId, Principal, Shard, ShardId, Timestamp};
-use crate::raft::message::{HistoryEntry, ShardCall, ShardStats};
+use crate::raft::message::{CompactionRequest, HistoryEntry, ShardCall, ShardStats};
 use crate::raft::{StatsReply, StatsRequest, StatsSample};
-use crate::service::context::Context;
+use crate::service::context::{Context, Requester};
 use crate::service::error::Error;
 use crate::service::kv::Kv;
 use crate::service::shards::reply_of;
@@ -58,7 +58,7 @@ pub(crate) struct ClusterStats {
     /// The keys with a TTL.
     pub(crate) expiring: u64,
     pub(crate) clients: u64,
-    /// Commands that the members could not serve since their start.
+    /// Commands that the members could not serve since their start, and rejected logins.
     pub(crate) errors: u64,
     pub(crate) errors_by_code: BTreeMap<String, u64>,
     /// The requested entries, each with its member.
@@ -104,7 +104,9 @@ impl ClusterStats {
             }
             self.log.extend(reply.log.iter().map(|entry| ((shard, NodeId(*node)), entry.clone())));
             let wants_log = self.request.wants_slow || self.request.audit_before.is_some();
-            if samples.is_empty() || wants_log && !reply.has_log {
+            let has_ignored =
+                wants_log && !reply.has_log || self.request.compaction.is_some() && !reply.is_compacting;
+            if samples.is_empty() || has_ignored {
                 self.unresponsive.push((shard, NodeId(*node)));
             } else {
                 self.samples.insert((shard, NodeId(*node)), samples);
@@ -187,6 +189,17 @@ impl Gate {
         .await
     }
 
+    /// Starts a compaction on the members in `scope`. A member that does not start one counts as unresponsive.
+    pub(crate) async fn begin_compactions(
+        &self,
+        caller: &Requester,
+        scope: StatsScope,
+    ) -> Result<ClusterStats, Error> {
+        let compaction = Some(CompactionRequest { only: scope.node.map(|node| node.0) });
+        let begin = self.gather_stats(scope, StatsRequest { compaction, ..StatsRequest::default() });
+        self.kv()?.keys.audit.as_admin(caller, "compact", "", begin).await
+    }
+
     pub(super) async fn gather_stats(
         &self,
         scope: StatsScope,
@@ -220,7 +233,7 @@ impl Gate {
     pub(super) fn errors_by_code(&self) -> BTreeMap<String, u64> {
         let mut errors = BTreeMap::new();
         for traffic in self.traffic.lock().iter() {
-            traffic.add_server_errors(&mut errors);
+            traffic.add_errors(&mut errors);
         }
         errors
     }
@@ -235,8 +248,17 @@ impl Gate {
             stored = past.samples(since).await.unwrap_or_default();
         }
         let log = self.kv()?.past().ok_or(NO_HISTORY)?.entries(&request).await;
+        let node = &self.kv()?.node;
+        let is_compacting = request
+            .compaction
+            .is_some_and(|asked| asked.only.is_none_or(|only| only == node.status().node.0));
+        if is_compacting {
+            // It fails only if a compaction is running already.
+            let _ = node.begin_compaction();
+        }
         let traffic = self.traffic.lock();
         Ok(StatsReply {
+            is_compacting,
             clients: traffic.iter().map(|traffic| traffic.connections()).sum(),
             errors: current.errors,
             errors_by_code,
@@ -355,6 +377,7 @@ mod tests {
         audit_before: None,
         wants_slow: false,
         filter: String::new(),
+        compaction: None,
     };
 
     fn sample(at: u64, figures: &[(&str, u64)]) -> FullSample {

@@ -35,6 +35,9 @@ const SERVER_ERRORS: [Code; 7] = [
     Code::Unavailable,
 ];
 
+/// The errors of a client that could not log in.
+const LOGIN_ERRORS: [Code; 2] = [Code::Unauthenticated, Code::RateLimited];
+
 /// The commands and connections of one protocol.
 #[derive(Debug)]
 pub struct Traffic {
@@ -116,10 +119,12 @@ impl Traffic {
         self.connections.load(Ordering::Relaxed)
     }
 
-    /// Adds the errors by the names of their codes. Requests without a command, such as pages and probes, do not count.
-    pub(crate) fn add_server_errors(&self, errors: &mut BTreeMap<String, u64>) {
-        for code in SERVER_ERRORS {
-            let commands = self.commands.iter().filter(|command| command.name != OTHER);
+    /// Adds the server's errors and the rejected logins, by the names of their codes. Requests without a command, such
+    /// as pages and probes, count only among the latter.
+    pub(crate) fn add_errors(&self, errors: &mut BTreeMap<String, u64>) {
+        for code in SERVER_ERRORS.into_iter().chain(LOGIN_ERRORS) {
+            let commands =
+                self.commands.iter().filter(|command| command.name != OTHER || LOGIN_ERRORS.contains(&code));
             let count: u64 =
                 commands.map(|command| command.failed[code as usize].load(Ordering::Relaxed)).sum();
             if count > 0 {

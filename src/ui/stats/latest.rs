@@ -10,6 +10,9 @@ use crate::ui::words::{count, number, size, span};
 /// The threshold of the alert `KvorumSlowDisk`.
 const SLOW_SYNC_MS: f64 = 100.0;
 
+/// The title of the tile that offers a compaction.
+const WAL_SIZE: &str = "WAL size";
+
 /// A value with an explanation.
 pub(in crate::ui) struct Tile {
     pub(super) title: &'static str,
@@ -18,6 +21,12 @@ pub(in crate::ui) struct Tile {
     pub(super) is_bad: bool,
     /// The used share of its limit in percent, if it has a limit.
     pub(super) share: Option<u64>,
+}
+
+impl Tile {
+    pub(super) fn is_wal_size(&self) -> bool {
+        self.title == WAL_SIZE
+    }
 }
 
 /// The tiles of one moment.
@@ -83,7 +92,7 @@ impl Latest {
                 is_bad: syncs.is_some_and(|syncs| syncs.p99_ms > SLOW_SYNC_MS),
                 ..latency("WAL fsync p99", syncs)
             },
-            tile("WAL size", size(total("wal_bytes")), wal_note.to_owned()),
+            tile(WAL_SIZE, size(total("wal_bytes")), wal_note.to_owned()),
             tile("Uptime", span(total("uptime_seconds") * 1_000), uptime_note),
         ];
         Latest { tiles, warning: roster.warning(stats) }
@@ -100,7 +109,7 @@ impl Latest {
 fn causes(stats: &ClusterStats) -> String {
     let mut causes = Vec::from_iter(&stats.errors_by_code);
     if causes.is_empty() {
-        return "failed commands".to_owned();
+        return "commands and logins".to_owned();
     }
     causes.sort_by_key(|(_, count)| std::cmp::Reverse(**count));
     let causes = causes.into_iter().map(|(code, count)| format!("{code}: {}", number(*count)));

@@ -9,6 +9,7 @@
 //! ```
 
 mod charts;
+mod compact;
 mod latest;
 mod page;
 mod roster;
@@ -16,6 +17,7 @@ mod series;
 mod view;
 
 pub(super) use charts::values;
+pub(super) use compact::{compact, confirm};
 pub(super) use latest::Latest;
 pub(super) use page::show;
 pub(super) use roster::Roster;

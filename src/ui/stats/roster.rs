@@ -59,6 +59,15 @@ impl Roster {
         [(None, "All nodes")].into_iter().chain(nodes).map(choice).collect()
     }
 
+    /// Names the nodes of the view.
+    pub(super) fn selection(&self) -> String {
+        match (self.shown(), self.view.scope.node) {
+            (Some(shard), Some(node)) => self.name((shard, node)),
+            (Some(shard), None) if self.shards.is_some() => format!("all nodes of shard {shard}"),
+            _ => "all nodes".to_owned(),
+        }
+    }
+
     /// Says which shards the values cover. Empty if there is only one.
     pub(super) fn coverage(&self) -> String {
         match (&self.shards, self.shown()) {

@@ -1,8 +1,8 @@
-//! The settings, backups and flushes of the Cluster page, and the errors of the Stats page.
+//! The settings, backups and flushes of the Cluster page, and the errors and the compaction of the Stats page.
 
 use crate::harness::layout::{alone, layouts};
 use crate::harness::link::Link;
-use crate::harness::{Node, eventually};
+use crate::harness::{Node, eventually, shards};
 
 fn page(node: &Node, path: &str) -> String {
     String::from_utf8(node.send("GET", path, &[("Accept", "text/html")], b"").body).expect("text")
@@ -71,4 +71,26 @@ fn errors_show_their_cause() {
         assert_eq!(node.put("/v1/kv/c", b"1").status, 507);
         eventually("the cause", || page(&node, "/stats").contains("out-of-memory: 2").then_some(()));
     }
+}
+
+/// Goal: the button compacts the selected node, or all nodes of all shards, whichever node serves the page.
+#[test]
+fn the_selected_nodes_are_compacted() {
+    let form = [("Content-Type", "application/x-www-form-urlencoded")];
+    let places = [shards::places(1), shards::places(1)];
+    let (_places, nodes) = shards::joined(places);
+    let snapshot = |node: &Node| node.get("/v1/stats").json()["raft"]["snapshot_index"].as_u64();
+    let compact = |query: &str| {
+        let page = nodes[0].send("POST", &format!("/stats/compact?{query}"), &form, b"");
+        String::from_utf8(page.body).expect("text")
+    };
+    let before = nodes.each_ref().map(snapshot);
+    assert!(page(&nodes[0], "/stats/compact?shard=1").contains("log of all nodes of shard 1"));
+    assert!(compact("shard=1&node=99").contains("Compaction has not started"));
+    assert_eq!(nodes.each_ref().map(snapshot), before);
+    assert!(compact("shard=1&node=1").contains("started on 1 node<"));
+    eventually("the other shard's snapshot", || (snapshot(&nodes[1]) > before[1]).then_some(()));
+    assert_eq!(snapshot(&nodes[0]), before[0]);
+    assert!(compact("").contains("started on 2 nodes"));
+    eventually("this shard's snapshot", || (snapshot(&nodes[0]) > before[0]).then_some(()));
 }

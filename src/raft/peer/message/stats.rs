@@ -26,6 +26,17 @@ pub(crate) struct StatsRequest {
     /// Asks only for the entries that contain this text, in lower case. An older version ignores it.
     #[prost(string, tag = "5")]
     pub(crate) filter: String,
+    /// Also starts a compaction of the log. An older version ignores it.
+    #[prost(message, optional, tag = "6")]
+    pub(crate) compaction: Option<CompactionRequest>,
+}
+
+/// The members that compact their log.
+#[derive(Clone, Copy, PartialEq, Eq, prost::Message)]
+pub(crate) struct CompactionRequest {
+    /// `None` for all that get the request.
+    #[prost(uint64, optional, tag = "1")]
+    pub(crate) only: Option<u64>,
 }
 
 /// The response to a [`StatsRequest`].
@@ -37,7 +48,7 @@ pub(crate) struct StatsReply {
     /// Open client connections.
     #[prost(uint64, tag = "2")]
     pub(crate) clients: u64,
-    /// Commands that the node could not serve since its start.
+    /// Commands that the node could not serve since its start, and rejected logins.
     #[prost(uint64, tag = "3")]
     pub(crate) errors: u64,
     /// Whether `log` has the requested entries. An older version ignores the request.
@@ -48,6 +59,9 @@ pub(crate) struct StatsReply {
     /// `errors` by the names of their codes. An older version sends none.
     #[prost(btree_map = "string, uint64", tag = "6")]
     pub(crate) errors_by_code: BTreeMap<String, u64>,
+    /// Whether the requested compaction is running.
+    #[prost(bool, tag = "7")]
+    pub(crate) is_compacting: bool,
 }
 
 /// An entry of the audit trail or of the slow log.
