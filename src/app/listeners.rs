@@ -57,6 +57,7 @@ pub(super) async fn listen(setup: &Setup, gate: &Arc<Gate>, tasks: &Tasks) -> Re
         let http::Config { default_consistency, body_timeout, max_connections, .. } = config.http;
         let grpc = grpc::Config { default_consistency, body_timeout, max_connections };
         let server = server.with_grpc(Grpc::endpoint(gate, &grpc)).behind(extras.proxies.clone());
+        let server = server.with_origins(extras.origins.clone());
         let (gate, stopped, patience) = (Arc::clone(gate), tasks.stopped(), config.shutdown.deadline);
         tasks.spawn("http", server.serve(gate, stopped, patience));
     }

@@ -12,11 +12,12 @@ use crate::bucket::{Location, Retention};
 use crate::net::ProxyProtocol;
 use crate::service::BackupSchedule;
 use crate::sizing::MIN_CONTAINER_BYTES;
-use crate::{raft, resp};
+use crate::{http, raft, resp};
 
 /// Further settings, by layer.
 #[derive(Clone, Debug)]
 pub(crate) struct Extras {
+    pub(crate) origins: http::Origins,
     pub(crate) resp: resp::Extras,
     pub(crate) proxies: ProxyProtocol,
     pub(crate) raft: raft::Extras,
@@ -41,6 +42,8 @@ impl Extras {
             digits => u16::from_str_radix(digits, 8).ok().filter(|mode| *mode <= 0o777),
         };
         Ok(Extras {
+            origins: http::Origins::parse(&raw.http.allowed_origins)
+                .map_err(|reason| invalid("http.allowed_origins", reason))?,
             unix_socket: path(&raw.resp.unix_socket),
             unix_socket_mode: mode
                 .ok_or_else(|| invalid("resp.unix_socket_mode", "expected octal digits, such as 660"))?,

@@ -70,6 +70,11 @@ const BEFORE_STORE: &[Key] = &[
         "Comma-separated names accepted in the `Host` header; IP addresses, `localhost` and the node's own names are always accepted; `*.example.com` matches subdomains, `*` matches any name",
     ),
     key(
+        "http.allowed_origins",
+        "",
+        "Comma-separated origins (`https://shop.example`) whose pages may call the API with a token; `*` matches any origin",
+    ),
+    key(
         "http.trusted_proxies",
         "",
         "Comma-separated addresses and networks (`10.0.0.0/8`) of reverse proxies whose `Forwarded` and `X-Forwarded-*` headers are trusted",

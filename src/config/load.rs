@@ -254,6 +254,7 @@ fn from_environment(variables: &[(OsString, OsString)]) -> Result<Vec<Found>, Er
 fn setting_of(variable: &str) -> Option<(&str, &str)> {
     // Versions without these settings reject their regular names and ignore these, so they survive a rollback.
     match variable {
+        "KVORUM_ALLOWED_ORIGINS" => return Some(("http", "allowed_origins")),
         "KVORUM_USERS_DIR" => return Some(("auth", "users_dir")),
         "KVORUM_RESP_ADVERTISE" => return Some(("resp", "advertise")),
         "KVORUM_EVICTION_RULES" => return Some(("store", "eviction_rules")),

@@ -41,6 +41,8 @@ pub(super) struct Http {
     #[serde(deserialize_with = "list")]
     pub(super) allowed_hosts: String,
     #[serde(deserialize_with = "list")]
+    pub(super) allowed_origins: String,
+    #[serde(deserialize_with = "list")]
     pub(super) trusted_proxies: String,
     pub(super) base_path: String,
     pub(super) default_consistency: String,

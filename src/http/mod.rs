@@ -31,4 +31,5 @@ pub use codec::json;
 pub(crate) use documents::AnalysisBody;
 pub use openapi::document;
 pub use probe::{Document, Head};
+pub(crate) use server::Origins;
 pub use server::{AdminSocket, Config, Hosts, Proxies, Server, TLS_PROTOCOLS};

@@ -72,6 +72,7 @@ pub use execute::{Draft, Edit, Edited, Held};
 pub(crate) use gate::{Bodies, Chunk, ClusterPoint, ClusterStats, StatsScope, TooSlow};
 pub use gate::{Gate, ReadExpiry};
 pub(crate) use keys::{CollectionEntry, Content, Search};
+pub(crate) use keys::{DeletePrefix, PrefixDeleted};
 pub use keys::{Step, StepDone, Tally};
 pub use kv::{Kv, MoveStep, Reshard};
 pub use logins::AccountsConfig;
@@ -89,7 +90,7 @@ pub(crate) use stats::quantile;
 pub use stats::{
     Connected, Log, MAX_POINTS, Operations, Percentiles, Point, Series, Stats, StatsHistory, Traffic, failure,
 };
-pub(crate) use watch::{Event, EventStream, Update, Watch, WatchKeys, Watcher};
+pub(crate) use watch::{Changes, Event, EventStream, Update, Watch, WatchKeys, Watcher};
 pub use watchers::WatchConfig;
 
 pub use crate::commands::{ScriptConfig, integer};

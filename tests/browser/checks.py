@@ -1,9 +1,12 @@
 """Uses the dashboard as people do. Each function is a check; it gets the pages and the cluster."""
 
+import contextlib
+import http.server
 import os
 import re
 import signal
 import subprocess
+import threading
 import time
 from pathlib import Path
 
@@ -12,14 +15,16 @@ from axe_playwright_python.sync_playwright import Axe
 from playwright.sync_api import expect
 
 from launcher import wait_until
+from ports import free_ports
 from splitter import splitter
 
-PLACES = ["/keys", "/keys?prefix=session:&key=session:1", "/keys?key=gone", "/keys/clear?prefix=session:", "/stats", "/cluster", "/cluster/remove?node=3", "/slow"]
+PLACES = ["/keys", "/keys?prefix=session:&key=session:1", "/keys?key=gone", "/keys/clear?prefix=session:", "/stats", "/stats/compact", "/cluster", "/cluster/remove?node=3", "/slow"]
 PLACES += ["/keys?key=user:1", "/keys?key=jobs", "/keys?key=tags", "/keys?key=scores", "/keys?key=scores&element=ada", "/keys?key=jobs&add=1", "/keys?key=orders"]
 PLACES += ["/console", "/events", "/events?pattern=*"]
 PLACES += ["/analysis", "/analysis?prefix=session:", "/keys?prefix=*s&type=list"]
 ADMIN_PLACES = ["/account", "/users", "/users/remove?name=ada", "/audit"]
 PASSWORD = "correct horse battery"
+SHOP_PORT, OTHER_PORT = free_ports(2)
 PICTURES = Path(__file__).resolve().parents[2] / "src/docs/pictures"
 
 
@@ -690,6 +695,73 @@ def stats_cover_the_cluster(pages, cluster):
     clients[0].config_set("maxmemory-policy", "noeviction", "maxmemory", "1mb")
     assert [cluster.ask(2, "PUT", f"/v1/kv/large{number}", b"v" * 600_000)[0] for number in range(2)] == [201, 507]
     expect(tile("Errors").locator(".figure")).to_have_text("1")
+
+
+def the_log_is_compacted(pages, cluster):
+    """The button beside the size of the log shrinks it on all nodes."""
+    for number in range(20):
+        cluster.put("large", str(number % 10) * 200_000)
+    page = pages.open("/stats")
+    size = page.locator(".tile", has_text="WAL size").locator(".figure")
+    expect(size).to_contain_text("MiB")
+    page.get_by_role("link", name="Compact").click()
+    _press(page, "Compact", 200)
+    _done(page, "3 nodes")
+    page.get_by_role("link", name="Back to Stats").click()
+    expect(size).not_to_contain_text("MiB", timeout=20_000)
+
+
+def swagger_ui_is_readable(pages, cluster):
+    """Swagger UI links to the document, its labels have contrast, and a second visit loads only the page."""
+    page = pages.open("/docs")
+    expect(page.get_by_role("link", name="openapi.json")).to_have_attribute("href", cluster.url(0) + "/openapi.json")
+    page.locator(".opblock-summary").first.click()
+    page.get_by_role("button", name="Try it out").click()
+    found = Axe().run(page, options={"runOnly": ["color-contrast"]})
+    assert found.violations_count == 0, found.generate_report()
+    again = pages.tab(page.context, "/docs")
+    assert again.evaluate("performance.getEntriesByType('resource').map(file => file.transferSize)") == [0, 0, 0]
+
+
+def other_origins_call_the_api(pages, cluster):
+    """A page of an allowed origin writes with a token and reads headers and errors. It has no use of the admin's cookie."""
+    admin = pages.open("/register")
+    _register(admin)
+    expect(admin.get_by_role("link", name="ada")).to_be_visible(timeout=20_000)
+    token = admin.request.post(cluster.url(0) + "/v1/auth/tokens", data={"label": "shop"}).json()["token"]
+    script = """async ([url, options]) => fetch(url, options).then(
+        async (response) => [response.status, response.headers.get("Kvorum-Version"), await response.text()], () => "blocked")"""
+
+    def fetch(port, path, **options):
+        with _empty_page(port):
+            page = admin.context.new_page()
+            page.goto(f"http://127.0.0.1:{port}/")
+            return page.evaluate(script, [cluster.url(0) + path, options])
+
+    headers = {"Authorization": f"Bearer {token}", "If-None-Match": "*"}
+    write = {"method": "PUT", "headers": headers, "body": "one poem"}
+    assert fetch(OTHER_PORT, "/v1/kv/cart", **write) == "blocked"
+    status, version, _ = fetch(SHOP_PORT, "/v1/kv/cart", **write)
+    assert status == 201 and version.isdigit()
+    assert '"precondition-failed"' in fetch(SHOP_PORT, "/v1/kv/cart", **write)[2]
+    assert fetch(SHOP_PORT, "/v1/kv/cart")[0] == 401
+    assert fetch(SHOP_PORT, "/v1/kv/count/incr", method="POST", credentials="include") == "blocked"
+    assert admin.request.get(cluster.url(0) + "/v1/kv/count").status == 404
+
+
+other_origins_call_the_api.settings = {"http.allowed_origins": f"http://127.0.0.1:{SHOP_PORT}"}
+
+
+@contextlib.contextmanager
+def _empty_page(port):
+    class Empty(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            self.wfile.write(b"HTTP/1.0 200 OK\r\nContent-Type: text/html\r\n\r\n")
+
+    with http.server.ThreadingHTTPServer(("127.0.0.1", port), Empty) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        yield
+        server.shutdown()
 
 
 def memory_is_analyzed(pages, cluster):

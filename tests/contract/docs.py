@@ -36,7 +36,11 @@ SHOWN = {
     "deleteKeyTtl": '"ttl_ms": null',
     "getAnalysis": '"prefix": "example:"',
     "watch": "event: progress",
+    "getChanges": '"position"',
 }
+
+# The operations on keys that ask first.
+DELETIONS = ("clearKeys", "prefixDelete")
 
 
 class Page:
@@ -197,7 +201,7 @@ def check_keys(page, url, operations):
     """Each operation on keys succeeds with its defaults, shows its result as text, and leaves other keys alone."""
     urllib.request.urlopen(urllib.request.Request(f"{url}/v1/kv/greeting", b"mine", method="PUT"), timeout=PATIENCE_S).close()
     for operation_id, (_, group) in operations.items():
-        if group != "Keys" or operation_id == "clearKeys":
+        if group != "Keys" or operation_id in DELETIONS:
             continue
         block = try_out(page, operation_id)
         status, shown = answer(page, block, operation_id)
@@ -222,7 +226,7 @@ def check_accidents(page, url, operations):
     """No other write is sent unless the user types something or confirms it."""
     before = sent(page)
     for operation_id, (method, group) in operations.items():
-        if method == "get" or operation_id == "login" or (group == "Keys" and operation_id != "clearKeys"):
+        if method == "get" or operation_id == "login" or (group == "Keys" and operation_id not in DELETIONS):
             continue
         block = try_out(page, operation_id)
         page.run(f"{block}.querySelector('.execute').click()")

@@ -72,8 +72,8 @@ pub(crate) struct Keys(pub(super) Arc<ApiContext>);
 impl Keys {
     /// Get a key
     ///
-    /// Returns the raw value, or a JSON or MessagePack envelope if `Accept` requests one. Reads are
-    /// linearizable by default: they see every write acknowledged before the request.
+    /// Returns the raw value. With `Accept: application/json` or `application/msgpack`, it returns an `Entry` instead.
+    /// Reads are linearizable by default: they see every write acknowledged before the request.
     ///
     /// A hash, list, set, sorted set or stream gets 409 `wrong-type`: read it with `POST /v1/command`.
     ///
@@ -85,7 +85,7 @@ impl Keys {
     async fn get_key(
         &self,
         caller: Requester,
-        /// Key, percent-encoded (a slash is `%2F`). 1 to 4,096 bytes.
+        /// Key of 1 to 4,096 bytes. This page and generated clients encode it for the URL.
         key: Param<Key>,
         /// Database, from 0 to 15.
         database: Param<Database>,
@@ -117,7 +117,7 @@ impl Keys {
     async fn head_key(
         &self,
         caller: Requester,
-        /// Key, percent-encoded (a slash is `%2F`). 1 to 4,096 bytes.
+        /// Key of 1 to 4,096 bytes. This page and generated clients encode it for the URL.
         key: Param<Key>,
         /// Database, from 0 to 15.
         database: Param<Database>,
@@ -157,7 +157,7 @@ impl Keys {
     async fn put_key(
         &self,
         caller: Requester,
-        /// Key, percent-encoded (a slash is `%2F`). 1 to 4,096 bytes.
+        /// Key of 1 to 4,096 bytes. This page and generated clients encode it for the URL.
         key: Param<Key>,
         /// Database, from 0 to 15.
         database: Param<Database>,
@@ -197,7 +197,7 @@ impl Keys {
     async fn delete_key(
         &self,
         caller: Requester,
-        /// Key, percent-encoded (a slash is `%2F`). 1 to 4,096 bytes.
+        /// Key of 1 to 4,096 bytes. This page and generated clients encode it for the URL.
         key: Param<Key>,
         /// Database, from 0 to 15.
         database: Param<Database>,
@@ -225,7 +225,7 @@ impl Keys {
     async fn incr_key(
         &self,
         caller: Requester,
-        /// Key, percent-encoded (a slash is `%2F`). 1 to 4,096 bytes.
+        /// Key of 1 to 4,096 bytes. This page and generated clients encode it for the URL.
         key: Param<Key>,
         /// Database, from 0 to 15.
         database: Param<Database>,

@@ -4,13 +4,15 @@ use std::sync::Arc;
 
 use poem_openapi::OpenApi;
 
+use super::accounts::GRANTS_BYTES;
 use super::context::{ApiContext, Group};
-use super::operations::{Batch, ClearKeys, Failure, GetAnalysis, RunCommand, ScanKeys};
+use super::operations::{Batch, ClearKeys, Failure, GetAnalysis, PrefixDelete, RunCommand, ScanKeys};
 use crate::commands::renames;
 use crate::http::codec::{Coding, Document, Encoded, Param};
 use crate::http::documents::{
     AnalysisBody, BatchBody, Cleared, CommandBody, CommandResult, ConfirmAll, Cursor, Delimiter, Limit,
-    MAX_BATCH_BYTES, PageBody, Prefix, Results, setting_command, steps, words,
+    MAX_BATCH_BYTES, PageBody, Prefix, PrefixDeletedBody, PrefixDeletionBody, Results, setting_command,
+    steps, words,
 };
 use crate::model::limits::MAX_SCAN_ITEMS;
 use crate::model::{Database, Kind};
@@ -40,7 +42,7 @@ impl Many {
     async fn scan_keys(
         &self,
         caller: Requester,
-        /// Returns only keys with this prefix, percent-encoded.
+        /// Returns only keys with this prefix.
         prefix: Param<Prefix>,
         /// Database, from 0 to 15.
         database: Param<Database>,
@@ -85,7 +87,7 @@ impl Many {
     async fn get_analysis(
         &self,
         caller: Requester,
-        /// Analyzes only keys with this prefix, percent-encoded, and groups them by their next part.
+        /// Analyzes only keys with this prefix, and groups them by their next part.
         prefix: Param<Prefix>,
         /// Separates the parts of a key.
         delimiter: Param<Delimiter>,
@@ -133,6 +135,31 @@ impl Many {
         let Param(ConfirmAll) = confirm;
         let keys = self.0.kv()?.keys.clear_database(&caller, database.0).await?;
         Ok(Encoded(coding, Cleared { keys }))
+    }
+
+    /// Delete keys by prefix
+    ///
+    /// Deletes the keys of all types that start with the prefix, on all shards. The caller needs write access to the
+    /// whole prefix. The deletion is not atomic, and may miss keys that are written meanwhile.
+    ///
+    /// One request works for about half of `http.request_timeout_ms`. If `cursor` is not null, send the request again
+    /// with that cursor, to any node. After an error, repeat the request; after a `conflict`, omit the cursor.
+    ///
+    /// ```sh
+    /// curl -s -H 'Content-Type: application/json' http://127.0.0.1:8080/v1/prefix/delete -d '{"prefix": "page:"}'
+    /// ```
+    #[oai(path = "/v1/prefix/delete", method = "post", operation_id = "prefixDelete", tag = "Group::Keys")]
+    async fn prefix_delete(
+        &self,
+        caller: Requester,
+        /// Database, from 0 to 15.
+        database: Param<Database>,
+        deletion: Document<PrefixDeletionBody, GRANTS_BYTES>,
+        coding: Coding,
+    ) -> Result<Encoded<PrefixDeletedBody>, Failure<PrefixDelete>> {
+        let kv = self.0.kv_for(&caller)?;
+        let request = deletion.read(&self.0.bodies).await?.request(database.0, kv.is_sharded())?;
+        Ok(Encoded(coding, kv.keys.delete_whole_prefix(&caller, request).await?.into()))
     }
 
     /// Run operations atomically
@@ -185,12 +212,14 @@ impl Many {
         /// Consistency of a command that only reads: `linearizable`, `lease` or `stale`. Defaults to
         /// `http.default_consistency`.
         consistency: Param<Option<Consistency>>,
+        /// Database of the keys, from 0 to 15. Defaults to that of the body, or to 0.
+        database: Param<Option<Database>>,
         command: Document<CommandBody, MAX_BATCH_BYTES>,
         coding: Coding,
     ) -> Result<CommandResult, Failure<RunCommand>> {
         let kv = self.0.kv_for(&caller)?;
         let (document, _room) = command.value(&self.0.bodies).await?;
-        let (database, mut words) = words(document)?;
+        let (database, mut words) = words(document, database.0)?;
         if let Some(name) = words.first_mut() {
             *name = renames::resolve_name(name).map_err(Error::from)?.to_vec();
         }

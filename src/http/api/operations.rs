@@ -92,6 +92,14 @@ operations! {
     WatchChanges, "watch", false,
         [InvalidArgument, Unauthenticated, KeyTooLarge, NotAcceptable, Compacted, Conflict, NoLeader, Overloaded,
          Unavailable];
+    /// Reads a page of changes.
+    GetChanges, "getChanges", false,
+        [InvalidArgument, Unauthenticated, KeyTooLarge, NotAcceptable, Compacted, Conflict, NoLeader, Overloaded,
+         Unavailable];
+    /// Deletes the keys with a prefix.
+    PrefixDelete, "prefixDelete", true,
+        [InvalidArgument, Unauthenticated, BodyTooLarge, UnsupportedMediaType, RequestTimeout, NotAcceptable, OutOfDisk,
+         Conflict, NoLeader, Overloaded, Unavailable, UnknownOutcome];
     /// Removes every key.
     ClearKeys, "clearKeys", true,
         [InvalidArgument, Unauthenticated, NotAcceptable, OutOfDisk, Conflict, NoLeader, Overloaded, Unavailable,

@@ -4,7 +4,7 @@ use poem::http::{HeaderMap, header};
 use poem::{FromRequest, Request, RequestBody};
 
 use super::coding::{Coding, MESSAGE_PACK};
-use super::problem::Refusal;
+use super::problem::{PROBLEM, Refusal};
 
 /// Media type of a bare value.
 pub(crate) const OCTETS: &str = "application/octet-stream";
@@ -92,12 +92,15 @@ struct Unacceptable;
 
 /// Picks the offer that `Accept` gives the highest quality; of equals the one that it names most exactly, else the
 /// first. Ignores malformed parts of the header, as RFC 9110, 12.4.1, allows.
+///
+/// The media type of errors is ignored too. Generated clients ask for it alone if a success has no form in JSON.
 fn negotiate<T: Copy>(headers: &HeaderMap, offers: &[(&str, T)]) -> Result<T, Unacceptable> {
     let mut asked = false;
     let mut preferences = [Preference::default(); VALUES.len()];
     for value in headers.get_all(header::ACCEPT) {
         let ranges = value.to_str().unwrap_or_default().split(',').map(str::trim);
-        for (range, quality) in ranges.filter(|range| !range.is_empty()).filter_map(parse) {
+        let ranges = ranges.filter(|range| !range.is_empty()).filter_map(parse);
+        for (range, quality) in ranges.filter(|(range, _)| !range.eq_ignore_ascii_case(PROBLEM)) {
             asked = true;
             for (preference, (media_type, _)) in preferences.iter_mut().zip(offers) {
                 preference.consider(range, media_type, quality);
@@ -178,6 +181,9 @@ mod tests {
             ("application/json;q=0.5, */*", Some(Form::Raw)),
             ("text/html,application/xhtml+xml,*/*;q=0.8", Some(Form::Raw)),
             ("application/octet-stream;q=0, */*", Some(JSON)),
+            ("application/problem+json", Some(Form::Raw)),
+            ("application/problem+json, application/json", Some(JSON)),
+            ("application/problem+json, text/html", None),
             ("text/html", None),
             ("*/*;q=0", None),
             ("application/json;q=2", Some(Form::Raw)),

@@ -71,7 +71,7 @@ pub(crate) fn version_headers() -> Vec<MetaHeader> {
 
 /// The document's description of a header.
 pub(crate) fn described(name: &str, description: &str, required: bool) -> MetaHeader {
-    let ty = if name == "ETag" { "string" } else { "integer" };
+    let ty = if matches!(name, "ETag" | "Set-Cookie") { "string" } else { "integer" };
     MetaHeader {
         name: name.to_owned(),
         description: Some(description.to_owned()),

@@ -23,7 +23,7 @@ pub(crate) use cookies::{is_secure, session, set_session};
 pub use distinct::json;
 pub(crate) use etag::{EntityTag, NOT_MODIFIED, described, tag, version_headers};
 pub(crate) use fields::{field_name, parsed};
-pub(crate) use params::{KEYS, Param, Parameter, key, number, pairs, query, query_bytes};
+pub(crate) use params::{KEYS, Param, Parameter, key, number, pairs, query, query_bytes, query_text};
 pub(crate) use payload::{
     Conditional, Document, Encoded, OptionalDocument, SMALL_BYTES, Tagged, media_types,
 };

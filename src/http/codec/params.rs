@@ -90,7 +90,21 @@ impl Parameter for Database {
     }
 
     fn parse(request: &Request, name: &str) -> Result<Database, Refusal> {
-        Ok(query(request, name)?.map_or(Ok(Database::DEFAULT), |text| Database::parse(&text))?)
+        Ok(<Option<Database>>::parse(request, name)?.unwrap_or(Database::DEFAULT))
+    }
+}
+
+/// `database` of a command, whose body may have it instead.
+impl Parameter for Option<Database> {
+    const IN: MetaParamIn = MetaParamIn::Query;
+
+    /// It has no default, which a generated client would send beside the field of the body.
+    fn schema() -> MetaSchema {
+        MetaSchema { default: None, ..Database::schema() }
+    }
+
+    fn parse(request: &Request, name: &str) -> Result<Option<Database>, Refusal> {
+        Ok(query(request, name)?.map(|text| Database::parse(&text)).transpose()?)
     }
 }
 
@@ -176,20 +190,34 @@ pub(crate) fn pairs(query: &str) -> impl Iterator<Item = (&str, &str)> {
     query.split('&').filter(|pair| !pair.is_empty()).map(|pair| pair.split_once('=').unwrap_or((pair, "")))
 }
 
-/// The value of a query parameter. An earlier check has refused names that come twice.
+/// The value of a query parameter that cannot contain a space, such as a user name. So a `+` stands for itself.
 pub(crate) fn query(request: &Request, name: &str) -> Result<Option<String>, Refusal> {
-    let text = query_bytes(request, name)?.map(String::from_utf8).transpose();
-    text.map_err(|_| Refusal::invalid(format!("{name} is not valid UTF-8")))
+    encoded(request, name).map(|value| text(name, decoded(name, value)?)).transpose()
 }
 
-/// [`query`], for bytes that need not be text.
+/// The value of a query parameter that may be any bytes. A `+` is a space, as encoders of queries write it.
 pub(crate) fn query_bytes(request: &Request, name: &str) -> Result<Option<Vec<u8>>, Refusal> {
+    encoded(request, name).map(|value| decoded(name, &value.replace('+', " "))).transpose()
+}
+
+/// [`query_bytes`], for any text.
+pub(crate) fn query_text(request: &Request, name: &str) -> Result<Option<String>, Refusal> {
+    query_bytes(request, name)?.map(|bytes| text(name, bytes)).transpose()
+}
+
+/// An earlier check has rejected names that come twice.
+fn encoded<'a>(request: &'a Request, name: &str) -> Option<&'a str> {
     let is_meant =
         |given: &str| given == name || percent::decode_text(given).is_some_and(|given| given == name);
-    let found = pairs(request.uri().query().unwrap_or_default()).find(|(given, _)| is_meant(given));
-    let Some((_, value)) = found else { return Ok(None) };
-    let bytes = percent::decode(value);
-    bytes.map(Some).ok_or_else(|| Refusal::invalid(format!("invalid percent-encoding in {name}")))
+    pairs(request.uri().query()?).find(|(given, _)| is_meant(given)).map(|(_, value)| value)
+}
+
+fn decoded(name: &str, value: &str) -> Result<Vec<u8>, Refusal> {
+    percent::decode(value).ok_or_else(|| Refusal::invalid(format!("invalid percent-encoding in {name}")))
+}
+
+fn text(name: &str, bytes: Vec<u8>) -> Result<String, Refusal> {
+    String::from_utf8(bytes).map_err(|_| Refusal::invalid(format!("{name} is not valid UTF-8")))
 }
 
 /// A whole number in decimal digits and nothing else.

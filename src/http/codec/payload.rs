@@ -81,11 +81,17 @@ impl<'a, T: Type, const LIMIT: u64> ApiExtractor<'a> for OptionalDocument<T, LIM
 }
 
 impl<T: ParseFromJSON, const LIMIT: u64> OptionalDocument<T, LIMIT> {
-    /// The document, checked against its schema; `None` if the body is empty, whatever its type.
+    /// The document, checked against its schema; `None` if the body is empty, whatever its type, or `null`, which
+    /// generated clients send in place of no body.
     pub(crate) async fn read(self, bodies: &Bodies) -> Result<Option<T>, Refusal> {
         let Document { body, coding, .. } = self.0;
         let (bytes, _room) = body.read(LIMIT, Error::BodyTooLarge { limit_bytes: LIMIT }, bodies).await?;
-        if bytes.is_empty() { Ok(None) } else { parsed(decoded(coding?, &bytes)?).map(Some) }
+        let document = if bytes.is_empty() { Value::Null } else { coding?.decode(&bytes)? };
+        if document.is_null() {
+            return Ok(None);
+        }
+        reject_null(&document)?;
+        parsed(document).map(Some)
     }
 }
 
@@ -104,14 +110,10 @@ impl<T, const LIMIT: u64> Document<T, LIMIT> {
         let share = self.body.share.clone();
         let (bytes, room) = self.body.read(LIMIT, Error::BodyTooLarge { limit_bytes: LIMIT }, bodies).await?;
         bodies.reserve(share.as_deref(), Part::Parsed, parsed_bytes(coding, &bytes)?, true).await?;
-        Ok((decoded(coding, &bytes)?, room))
+        let document = coding.decode(&bytes)?;
+        reject_null(&document)?;
+        Ok((document, room))
     }
-}
-
-fn decoded(coding: Coding, bytes: &[u8]) -> Result<Value, Refusal> {
-    let document = coding.decode(bytes)?;
-    reject_null(&document)?;
-    Ok(document)
 }
 
 /// A document as an answer.

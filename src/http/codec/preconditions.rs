@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! If-Match       "7", "9-json"    a version among these; what follows it names a representation and does not count
-//!                W/"7"            never the same: the comparison is strong
+//!                W/"7"            the same: a proxy that compresses makes a tag weak, and the version stays exact
 //!                *                the key is present
 //! If-None-Match  "7-json", W/"7"  of a read: exactly the tag that the answer would bear, weak or not
 //!                *                of a write: the key is absent
@@ -28,7 +28,7 @@ pub(crate) struct IfMatch(Option<Named>);
 
 enum Named {
     Any,
-    /// Weak tags, and those that are no versions of ours, match nothing and are not kept.
+    /// Tags that are no versions of ours match nothing and are not kept.
     These(Vec<Version>),
 }
 
@@ -79,10 +79,7 @@ impl Parameter for IfMatch {
     fn parse(request: &Request, _name: &str) -> Result<IfMatch, Refusal> {
         let named = tags(request.headers(), &header::IF_MATCH)?.map(|tags| match tags {
             Tags::Any => Named::Any,
-            Tags::These(tags) => {
-                let strong = tags.iter().filter(|tag| !tag.weak);
-                Named::These(strong.filter_map(|tag| version(&tag.opaque)).collect())
-            }
+            Tags::These(tags) => Named::These(tags.iter().filter_map(|tag| version(&tag.opaque)).collect()),
         });
         Ok(IfMatch(named))
     }
@@ -141,7 +138,6 @@ enum Tags {
 
 /// An entity tag as a client sends it.
 struct Tag {
-    weak: bool,
     /// The text between the quotes.
     opaque: Vec<u8>,
 }
@@ -186,16 +182,12 @@ fn tags(headers: &HeaderMap, name: &HeaderName) -> Result<Option<Tags>, Refusal>
 
 /// The tag at the beginning of `text`, and what follows it. A comma between its quotes is a part of it.
 fn tag(text: &[u8]) -> Option<(Tag, &[u8])> {
-    let (weak, quoted) = match text.strip_prefix(b"W/") {
-        Some(quoted) => (true, quoted),
-        None => (false, text),
-    };
-    let inside = quoted.strip_prefix(b"\"")?;
+    let inside = text.strip_prefix(b"W/").unwrap_or(text).strip_prefix(b"\"")?;
     let end = inside.iter().position(|byte| *byte == b'"')?;
     let (opaque, after) = inside.split_at_checked(end)?;
     let is_valid = opaque.iter().all(|byte| *byte > b' ' && *byte != 0x7F);
     let after = after.strip_prefix(b"\"")?;
-    is_valid.then(|| (Tag { weak, opaque: opaque.to_vec() }, after))
+    is_valid.then(|| (Tag { opaque: opaque.to_vec() }, after))
 }
 
 /// The text after an element of a list, if it is empty or begins with a comma.
@@ -241,7 +233,8 @@ mod tests {
         assert_eq!(wanted(&["\"7\""]), any_of(&[7]));
         assert_eq!(wanted(&["\"7\" ,\t\"8-json\",, \"9-ttl-msgpack-5\""]), any_of(&[7, 8, 9]));
         assert_eq!(wanted(&["\"7\"", "\"8\""]), any_of(&[7, 8]));
-        assert_eq!(wanted(&["W/\"7\", \"8\""]), any_of(&[8]), "a weak tag is never the same");
+        assert_eq!(wanted(&["W/\"7\", \"8\""]), any_of(&[7, 8]));
+        assert_eq!(wanted(&["W/\"7-json-gzip\""]), any_of(&[7]), "as a proxy that compresses writes it");
         assert_eq!(wanted(&["\"a,\"", "\"\"", "\"-3\"", "\"7x\""]), any_of(&[]));
         assert_eq!(wanted(&["\"99999999999999999999\""]), any_of(&[u64::MAX]));
         for lines in [

@@ -48,8 +48,11 @@ pub(crate) enum Refusal {
     #[error("{0}")]
     UnsupportedMediaType(&'static str),
     /// A page of another site sends the request.
-    #[error("cross-origin browser requests are not allowed")]
+    #[error("cross-origin browser requests are not allowed: see http.allowed_origins")]
     ForeignSite,
+    /// A page of an allowed origin sends no valid token.
+    #[error("a cross-origin request needs a valid token, even if the cluster has no users")]
+    TokenRequired,
     /// The request names another server.
     #[error("host name not allowed: add it to http.allowed_hosts")]
     ForeignName,
@@ -150,6 +153,7 @@ impl Refusal {
             Refusal::TooSlow(_) => Code::RequestTimeout,
             Refusal::HeadTooLarge => Code::HeadTooLarge,
             Refusal::ForeignSite => Code::Forbidden,
+            Refusal::TokenRequired => Code::Unauthenticated,
             Refusal::ForeignName => Code::Misdirected,
             Refusal::UnknownTransferCoding => Code::NotImplemented,
         }

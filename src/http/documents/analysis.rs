@@ -7,7 +7,7 @@ use poem_openapi::types::{Base64, ParseFromJSON, ToJSON};
 use serde_json::Value;
 
 use super::keys::text_or_base64;
-use crate::http::codec::{Parameter, Refusal, query};
+use crate::http::codec::{Parameter, Refusal, query_text};
 use crate::model::{Class, Database, Kind};
 use crate::service::{
     Analysis, DEFAULT_DELIMITER, LargeKey, MAX_DELIMITER_CHARS, TTL_RANGES, Usage, protect,
@@ -220,6 +220,6 @@ impl Parameter for Delimiter {
     }
 
     fn parse(request: &Request, name: &str) -> Result<Delimiter, Refusal> {
-        Ok(Delimiter(query(request, name)?.unwrap_or_else(|| DEFAULT_DELIMITER.to_owned())))
+        Ok(Delimiter(query_text(request, name)?.unwrap_or_else(|| DEFAULT_DELIMITER.to_owned())))
     }
 }

@@ -199,7 +199,7 @@ impl From<NodeId> for MemberIdBody {
 
 /// Node to add to the cluster.
 #[derive(Debug, Object)]
-#[oai(rename = "NewMember", deny_unknown_fields)]
+#[oai(rename = "MemberAddition", deny_unknown_fields)]
 pub(crate) struct NewMember {
     /// Peer address of the node as `host:port`.
     #[oai(validator(max_length = 300, pattern = "^[A-Za-z0-9._\\-\\[\\]:]+:[0-9]{1,5}$"))]

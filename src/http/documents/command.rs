@@ -16,13 +16,16 @@ pub(crate) struct CommandBody {
     /// MessagePack, bytes have the type `bin`.
     #[oai(validator(min_items = 1))]
     command: Vec<Value>,
-    /// Database of the keys, from 0 to 15. Defaults to 0.
+    /// Database of the keys, from 0 to 15. Defaults to that of the query, or to 0.
     #[oai(validator(minimum(value = "0"), maximum(value = "15")))]
     database: Option<u8>,
 }
 
 /// The database and the words of a command. [`CommandBody`] only documents them: its errors would name no argument.
-pub(crate) fn words(document: Value) -> Result<(Database, Vec<Vec<u8>>), Refusal> {
+pub(crate) fn words(
+    document: Value,
+    in_query: Option<Database>,
+) -> Result<(Database, Vec<Vec<u8>>), Refusal> {
     let Value::Object(mut fields) = document else {
         return Err(Refusal::invalid("the body must be an object with a `command` list"));
     };
@@ -32,8 +35,11 @@ pub(crate) fn words(document: Value) -> Result<(Database, Vec<Vec<u8>>), Refusal
     };
     let database = match fields.remove("database") {
         Some(number) => number.as_u64().ok_or(InvalidDatabase).and_then(Database::new)?,
-        None => Database::DEFAULT,
+        None => in_query.unwrap_or(Database::DEFAULT),
     };
+    if in_query.is_some_and(|in_query| in_query != database) {
+        return Err(Refusal::invalid("the query and the body name different databases"));
+    }
     if !fields.is_empty() {
         return Err(Refusal::invalid("unknown field; a command allows only `command` and `database`"));
     }

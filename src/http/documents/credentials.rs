@@ -7,7 +7,7 @@ use poem_openapi::{ApiResponse, Object};
 
 use super::users::{GrantBody, UserBody, grants, permissions};
 use crate::auth::Hidden;
-use crate::http::codec::{Encoded, Parameter, Refusal, Text, number};
+use crate::http::codec::{Encoded, Parameter, Refusal, Text, described, number};
 use crate::model::limits::MAX_DEADLINE_MS;
 use crate::model::{CredentialId, CredentialKind, Permissions, Ttl};
 use crate::service::{CredentialView, Credentials, Me, NewToken, SessionChange};
@@ -184,7 +184,12 @@ impl IntoResponse for LoggedIn {
 
 impl ApiResponse for LoggedIn {
     fn meta() -> MetaResponses {
-        Encoded::<MeBody>::meta()
+        let mut meta = Encoded::<MeBody>::meta();
+        let cookie = "The session. A client without cookies sends its value as a bearer token.";
+        for response in &mut meta.responses {
+            response.headers.push(described("Set-Cookie", cookie, false));
+        }
+        meta
     }
 
     fn register(registry: &mut Registry) {

@@ -15,7 +15,9 @@ use bytes::Bytes;
 use futures_util::StreamExt;
 use poem::http::{HeaderValue, header};
 use poem::{Body, IntoResponse, Request, Response};
-use poem_openapi::registry::{MetaMediaType, MetaParamIn, MetaResponse, MetaResponses, MetaSchema, Registry};
+use poem_openapi::registry::{
+    MetaMediaType, MetaParamIn, MetaResponse, MetaResponses, MetaSchema, MetaSchemaRef, Registry,
+};
 use poem_openapi::types::{Base64, ToJSON, Type};
 use poem_openapi::{ApiResponse, Object};
 
@@ -24,10 +26,10 @@ use crate::http::codec::{EVENTS, Parameter, Refusal, problem, query, query_bytes
 use crate::model::{Bookmark, Cause, Key, Kind};
 use crate::service::{Error, Event, EventStream, Update, Watcher};
 
-/// Change of a key: the `data` of an unnamed server-sent event. The event's `id` is its position.
+/// Change of a key. In a watch, it is the `data` of an unnamed server-sent event, whose `id` is its position.
 #[derive(Debug, Object)]
 #[oai(rename = "Event")]
-struct EventBody {
+pub(super) struct EventBody {
     /// Key, if it is valid UTF-8. A `clear` has no key.
     #[oai(skip_serializing_if_is_none)]
     key: Option<String>,
@@ -108,12 +110,13 @@ impl IntoResponse for Events {
 
 impl ApiResponse for Events {
     fn meta() -> MetaResponses {
+        let text = MetaSchemaRef::Inline(Box::new(MetaSchema::new("string")));
         MetaResponses {
             responses: vec![MetaResponse {
-                description: "A stream of server-sent events. The schema describes the `data` of a change.",
+                description: "A stream of server-sent events. The `data` of a change is an `Event`.",
                 status: Some(200),
                 status_range: None,
-                content: vec![MetaMediaType { content_type: EVENTS, schema: EventBody::schema_ref() }],
+                content: vec![MetaMediaType { content_type: EVENTS, schema: text }],
                 headers: Vec::new(),
             }],
         }

@@ -222,7 +222,7 @@ impl Parameter for Step {
     }
 }
 
-fn bounded(
+pub(super) fn bounded(
     request: &Request,
     name: &str,
     range: std::ops::RangeInclusive<u64>,

@@ -117,7 +117,11 @@ impl ApiResponse for GetResult {
         };
         MetaResponses {
             responses: vec![
-                response(200, "The raw value, or an envelope if `Accept` requests one.", content),
+                response(
+                    200,
+                    "The raw value, or an `Entry` if `Accept` requests JSON or MessagePack.",
+                    content,
+                ),
                 response(304, NOT_MODIFIED, Vec::new()),
             ],
         }

@@ -105,6 +105,13 @@ impl Parameter for Prefix {
 pub(crate) struct Cursor(pub(crate) u64);
 
 impl Cursor {
+    /// `None` is the start.
+    pub(super) fn new(text: Option<&str>) -> Result<Cursor, Refusal> {
+        let Some(text) = text else { return Ok(Cursor(0)) };
+        let cursor = if text.len() <= 16 { number(text) } else { None };
+        cursor.map(Cursor).ok_or_else(Cursor::rejection)
+    }
+
     /// Only the cursors of a sharded cluster have more than ten digits.
     pub(crate) fn checked(self, is_sharded: bool) -> Result<u64, Refusal> {
         if is_sharded || self.0 < 10_000_000_000 { Ok(self.0) } else { Err(Cursor::rejection()) }
@@ -124,9 +131,7 @@ impl Parameter for Cursor {
     }
 
     fn parse(request: &Request, name: &str) -> Result<Cursor, Refusal> {
-        let Some(text) = query(request, name)? else { return Ok(Cursor(0)) };
-        let cursor = if text.len() <= 16 { number(&text) } else { None };
-        cursor.map(Cursor).ok_or_else(Cursor::rejection)
+        Cursor::new(query(request, name)?.as_deref())
     }
 }
 

@@ -115,7 +115,7 @@ pub(crate) struct PlanBody {
 
 /// A cluster to add as a shard.
 #[derive(Debug, Object)]
-#[oai(rename = "NewShard", deny_unknown_fields)]
+#[oai(rename = "ShardAddition", deny_unknown_fields)]
 pub(crate) struct NewShard {
     /// Peer address of one of its members as `host:port`.
     #[oai(validator(max_length = 300, pattern = "^[A-Za-z0-9._\\-\\[\\]:]+:[0-9]{1,5}$"))]

@@ -109,7 +109,7 @@ impl UsersBody {
 
 /// User to create.
 #[derive(Debug, Object)]
-#[oai(rename = "NewUser", deny_unknown_fields)]
+#[oai(rename = "UserAddition", deny_unknown_fields)]
 pub(crate) struct NewUserBody {
     /// User name or email address, case-insensitive.
     #[oai(validator(min_length = 1, max_length = 128, pattern = "^[A-Za-z0-9][A-Za-z0-9._+@-]*$"))]

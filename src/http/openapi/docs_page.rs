@@ -1,77 +1,74 @@
-//! The page that shows the document, and its Content-Security-Policy.
+//! Swagger UI: a small page, and its scripts and styles, all from this server.
 //!
-//! The page contains its script and its styles. Its policy allows exactly these, by their hashes, and connections to
-//! this server only: a value that a client stored cannot become a script there.
+//! The address of the files changes with their content, so browsers may keep them for good. No stored value can become
+//! a script of the page: values have no script's media type, and every response forbids sniffing.
 
-use std::fmt::Write as _;
-
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use poem::Response;
 use poem::http::{HeaderValue, header};
+use poem_openapi::OpenApiService;
 use sha2::{Digest, Sha256};
 
-/// The page and its Content-Security-Policy.
+use super::document::document;
+
+const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; \
+                      connect-src 'self'; form-action 'none'; base-uri 'none'; frame-ancestors 'none'";
+
+const SCRIPT: &str = "text/javascript; charset=utf-8";
+const STYLE: &str = "text/css; charset=utf-8";
+
+/// The page and its files.
 pub(crate) struct Page {
     html: Bytes,
-    policy: HeaderValue,
+    /// A hash of the files.
+    folder: String,
+    files: [File; 3],
+}
+
+struct File {
+    name: &'static str,
+    media_type: &'static str,
+    content: Bytes,
 }
 
 impl Page {
-    pub(crate) fn new(html: String) -> Page {
-        let mut policy = "default-src 'none'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; \
-                          connect-src 'self'; img-src 'self' data:"
-            .to_owned();
-        for (element, directive) in [("script", "script-src"), ("style", "style-src")] {
-            write!(policy, "; {directive}").expect("a String takes all that is written to it");
-            for content in contents(&html, element) {
-                let hash = STANDARD.encode(Sha256::digest(content));
-                write!(policy, " 'sha256-{hash}'").expect("a String takes all that is written to it");
-            }
-        }
-        let policy = HeaderValue::try_from(policy).expect("a policy is ASCII");
-        Page { html: html.into(), policy }
+    pub(crate) fn new() -> Page {
+        // poem-openapi has Swagger UI only as a part of its own page.
+        let bundled = OpenApiService::new((), "", "").swagger_ui_html();
+        let part = |element| content(&bundled, element).expect("the page of poem-openapi has it");
+        let file = |name, media_type, content: String| File { name, media_type, content: content.into() };
+        let files = [
+            file("style.css", STYLE, format!("{}\n{}", part("style"), include_str!("style.css"))),
+            file("swagger-ui.js", SCRIPT, part("script").replacen("Filter by tag", "Filter operations", 1)),
+            file("start.js", SCRIPT, format!("const spec = {};\n{}", document(), include_str!("start.js"))),
+        ];
+        let hash = files.iter().fold(Sha256::new(), |hash, file| hash.chain_update(&file.content));
+        let folder = format!("{:.16x}", hash.finalize());
+        Page { html: include_str!("page.html").replace("{folder}", &folder).into(), folder, files }
     }
 
     pub(crate) fn response(&self) -> Response {
         Response::builder()
             .header(header::CONTENT_TYPE, HeaderValue::from_static("text/html; charset=utf-8"))
-            .header(header::CONTENT_SECURITY_POLICY, &self.policy)
+            .header(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static(POLICY))
             .header(header::REFERRER_POLICY, HeaderValue::from_static("no-referrer"))
             .body(self.html.clone())
     }
-}
 
-/// The content of each `element`, as a browser sees it: up to the first closing tag.
-fn contents<'a>(html: &'a str, element: &str) -> impl Iterator<Item = &'a str> {
-    let (open, close) = (format!("<{element}"), format!("</{element}"));
-    let mut rest = html;
-    std::iter::from_fn(move || {
-        let tag = &rest[rest.find(&open)?..];
-        let content = &tag[tag.find('>')? + 1..];
-        let end = content.find(&close)?;
-        rest = &content[end..];
-        Some(&content[..end])
-    })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_policy_names_every_script_and_style_and_nothing_else() {
-        let page =
-            Page::new("<style>a{}</style><script charset=\"x\">1</script><b><script>2</script>".to_owned());
-        let policy = page.policy.to_str().expect("ASCII");
-        let hash = |text: &str| format!("'sha256-{}'", STANDARD.encode(Sha256::digest(text)));
-        assert!(policy.ends_with(&format!(
-            "script-src {} {}; style-src {}",
-            hash("1"),
-            hash("2"),
-            hash("a{}")
-        )));
-        assert!(!policy.contains("unsafe"));
+    /// The file at `FOLDER/NAME`. The page of another version gets this version's file, which its browser does not keep.
+    pub(crate) fn file(&self, path: &str) -> Option<Response> {
+        let (folder, name) = path.split_once('/')?;
+        let file = self.files.iter().find(|file| file.name == name)?;
+        let caching = if folder == self.folder { "public, max-age=31536000, immutable" } else { "no-store" };
+        let response = Response::builder()
+            .header(header::CONTENT_TYPE, HeaderValue::from_static(file.media_type))
+            .header(header::CACHE_CONTROL, HeaderValue::from_static(caching));
+        Some(response.body(file.content.clone()))
     }
+}
+
+/// The content of the first `element`.
+fn content<'a>(html: &'a str, element: &str) -> Option<&'a str> {
+    let (_, rest) = html.split_once(&format!("<{element}"))?.1.split_once('>')?;
+    Some(rest.split_once(&format!("</{element}"))?.0)
 }

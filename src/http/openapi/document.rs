@@ -12,7 +12,7 @@ use serde_json::{Map, Value, json};
 
 use super::examples::{commands, examples, prefill};
 use super::order::{GROUPS, Ordered};
-use super::{links, schemas};
+use super::{generators, links, schemas};
 use crate::http::api::{Api, api, operations};
 use crate::http::codec::{EVENTS, JSON, PROBLEM, TEXT, problem, status};
 use crate::http::documents::MAX_BATCH_BYTES;
@@ -22,29 +22,7 @@ use crate::service::{Code, Consistency, Error, Gone, Removal};
 /// The description at the head of the document. It is short, so that the first screen of the page shows operations.
 const DESCRIPTION: &str = include_str!("description.md");
 
-/// Tightens the header of the page. The id outranks the rules of Swagger UI, which follow these. Swagger UI has no dark
-/// theme, so that inverts all but the code, which is dark already.
-const STYLE: &str = "\
-    #ui .info { margin: 16px 0 0 }\
-    #ui .info .title { font-size: 28px }\
-    #ui .info .description p { margin: 8px 0 }\
-    #ui .scheme-container { margin: 0; padding: 0; box-shadow: none }\
-    #ui .filter .operation-filter-input { margin: 8px 0 0; height: 34px }\
-    @media (min-width: 700px) { #ui .filter-container { height: 0 }\
-    #ui .filter .operation-filter-input { display: block; position: relative; top: -42px; width: 320px } }\
-    @media (prefers-color-scheme: dark) { html { background: #fff; filter: invert(.92) hue-rotate(180deg) }\
-    #ui pre.microlight { filter: invert(1) hue-rotate(180deg) } }";
-
-/// The call that starts Swagger UI in poem-openapi's page.
-const START: &str = "    SwaggerUIBundle({";
-
-/// An option of that call.
-const NO_FILTER: &str = "filter: false,";
-
-/// Runs before that call. It adapts the document to the page, and defines `options`.
-const BEFORE_START: &str = include_str!("start.js");
-
-/// The example of a watch. That of its schema is the data of one event.
+/// The example of a watch.
 const STREAM: &str = r#"event: progress
 id: df7f769354385397264cb15fc684211f-4712-0
 data: {}
@@ -75,25 +53,6 @@ pub(crate) fn below(document: &Bytes, base_path: &str) -> Bytes {
     String::from_utf8_lossy(document).replacen("\"servers\": []", &servers, 1).into()
 }
 
-/// The page that shows the document, without any resource from elsewhere.
-pub(crate) fn page() -> String {
-    let service = documented();
-    let bare = service.spec();
-    let html = service.swagger_ui_html().replace(&bare, &completed(&bare));
-    let html =
-        html.replacen(START, &format!("{BEFORE_START}{START}"), 1).replacen(NO_FILTER, "...options,", 1);
-    let html = html.replacen("Filter by tag", "Filter operations", 1);
-    // An empty icon, so that browsers do not ask for one. Without the viewport a phone shrinks the page.
-    html.replacen(
-        "<title>Swagger UI</title>",
-        &format!(
-            "<title>Kvorum API</title><link rel=\"icon\" href=\"data:,\">\
-             <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\"><style>{STYLE}</style>"
-        ),
-        1,
-    )
-}
-
 /// A service that gets no requests: its document does not depend on a node.
 fn documented() -> OpenApiService<Api, ()> {
     service(api(Default::default(), Consistency::Linearizable, Duration::ZERO))
@@ -120,6 +79,7 @@ fn completed(bare: &str) -> String {
     document["paths"]["/v1/watch"]["get"]["responses"]["200"]["content"][EVENTS]["example"] = STREAM.into();
     document["paths"]["/v1/kv/{key}"]["put"]["requestBody"]["content"][TEXT]["example"] = "hello".into();
     document["paths"]["/v1/command"]["post"]["requestBody"]["content"][JSON]["examples"] = commands();
+    generators::adapt(&mut document);
     let mut text = serde_json::to_string_pretty(&Ordered(&document)).expect("a JSON value can be written");
     text.push('\n');
     text

@@ -6,10 +6,11 @@
 use serde_json::{Value, json};
 
 /// Operations, one of their parameters, and the value that the page fills in.
-const PARAMETERS: [(&[&str], &str, &str); 3] = [
+const PARAMETERS: [(&[&str], &str, &str); 4] = [
     (&["putKey", "getKey", "headKey", "deleteKey"], "key", "example:greeting"),
     (&["incrKey", "putKeyTtl", "getKeyTtl", "deleteKeyTtl"], "key", "example:visits"),
     (&["watch"], "duration_ms", "3000"),
+    (&["getChanges"], "wait_ms", "3000"),
 ];
 
 /// Sets the examples of the parameters of `operation`.
@@ -25,12 +26,15 @@ pub(super) fn prefill(operation: &mut Value) {
 }
 
 /// An example of each schema that is sent as a whole.
-pub(super) fn examples() -> [(&'static str, Value); 38] {
+pub(super) fn examples() -> [(&'static str, Value); 41] {
     [
         ("Entry", json!({ "key": "greeting", "value": "hello", "version": 7, "ttl_ms": 59_874 })),
         ("Written", json!({ "key": "greeting", "version": 7, "created": true })),
         ("Countdown", json!({ "ttl_ms": 59_874, "expires_at": 1_795_475_336_791_u64, "version": 8 })),
         ("Event", json!({ "key": "greeting", "cause": "put", "version": 7, "value": "hello" })),
+        ("Changes", changes()),
+        ("PrefixDeletion", json!({ "prefix": "example:" })),
+        ("PrefixDeleted", json!({ "keys": 250_000, "cursor": "262144" })),
         ("CommandResult", json!({ "result": 2 })),
         ("Health", json!({ "status": "ok" })),
         ("Compaction", compaction()),
@@ -38,12 +42,12 @@ pub(super) fn examples() -> [(&'static str, Value); 38] {
         ("Stats", stats()),
         ("Cluster", cluster()),
         ("MemberId", json!({ "node": 2 })),
-        ("NewMember", json!({ "address": "10.0.0.4:7000" })),
+        ("MemberAddition", json!({ "address": "10.0.0.4:7000" })),
         ("Transfer", json!({ "to": 2 })),
         ("Level", json!({ "level": 2, "max_level": 2 })),
         ("WantedLevel", json!({ "level": 2 })),
         ("Shards", shards()),
-        ("NewShard", json!({ "address": "10.0.1.1:7000", "dry_run": true })),
+        ("ShardAddition", json!({ "address": "10.0.1.1:7000", "dry_run": true })),
         ("Admission", admission()),
         ("PlacementChange", json!({ "mode": "together", "prefix": "bull:", "dry_run": true })),
         ("PlacementRules", json!({ "rules": rules() })),
@@ -128,6 +132,13 @@ pub(super) fn commands() -> Value {
     ];
     let example = |(name, summary, value)| (name, json!({ "summary": summary, "value": value }));
     commands.into_iter().map(example).collect()
+}
+
+fn changes() -> Value {
+    json!({
+        "items": [{ "key": "greeting", "cause": "put", "version": 7, "value": "hello" }],
+        "position": "df7f769354385397264cb15fc684211f-4713-0",
+    })
 }
 
 fn stats() -> Value {

@@ -3,10 +3,11 @@
 mod docs_page;
 mod document;
 mod examples;
+mod generators;
 mod links;
 mod order;
 mod schemas;
 
 pub(crate) use docs_page::Page;
 pub use document::document;
-pub(crate) use document::{below, page, service};
+pub(crate) use document::{below, service};

@@ -7,7 +7,7 @@ use serde_json::Value;
 use crate::http::codec::{OCTETS, TEXT};
 
 /// Names that stand before all others of their object, in this order. The others follow by the alphabet.
-const FIRST: [&str; 38] = [
+const FIRST: [&str; 40] = [
     "openapi",
     "info",
     "servers",
@@ -21,6 +21,8 @@ const FIRST: [&str; 38] = [
     "/v1/kv/{key}/ttl",
     "/v1/analysis",
     "/v1/watch",
+    "/v1/changes",
+    "/v1/prefix/delete",
     "/v1/cluster",
     "/v1/cluster/members",
     "/v1/cluster/members/{id}",

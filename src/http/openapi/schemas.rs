@@ -1,14 +1,15 @@
 //! Additions to the schemas that poem-openapi cannot express: fields that may be null, closed objects, fields of which
 //! exactly one is there, whole numbers beyond 2^53.
 
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
-use crate::http::codec::BYTES_FIELD;
-use crate::model::limits::{MAX_DEADLINE_MS, MAX_RULE_PREFIX_BYTES};
+use crate::http::codec::{BYTES_FIELD, Parameter};
+use crate::http::documents::Cursor;
+use crate::model::limits::{MAX_DEADLINE_MS, MAX_KEY_BYTES, MAX_RULE_PREFIX_BYTES};
 use crate::model::{Database, Policy, Setting, SettingType, SettingValue};
 
 /// Fields of answers that may be null.
-const NULLABLE: [(&str, &str); 34] = [
+const NULLABLE: [(&str, &str); 35] = [
     ("Analysis", "cursor"),
     ("CommandResult", "result"),
     ("Credential", "ends_at"),
@@ -24,6 +25,7 @@ const NULLABLE: [(&str, &str); 34] = [
     ("Wal", "last_index"),
     ("Raft", "leader"),
     ("Page", "cursor"),
+    ("PrefixDeleted", "cursor"),
     ("Cluster", "leader"),
     ("Cluster", "state_hash"),
     ("Member", "reason"),
@@ -46,7 +48,7 @@ const NULLABLE: [(&str, &str); 34] = [
 ];
 
 /// Objects in requests that allow no other fields.
-const CLOSED: [&str; 20] = [
+const CLOSED: [&str; 21] = [
     "Addition",
     "Batch",
     "Command",
@@ -55,24 +57,26 @@ const CLOSED: [&str; 20] = [
     "Grant",
     "LogLevel",
     "Login",
-    "NewMember",
-    "NewShard",
+    "MemberAddition",
     "NewToken",
-    "NewUser",
     "PasswordChange",
     "PlacementChange",
+    "PrefixDeletion",
     "Rebalance",
     "SettingsChange",
+    "ShardAddition",
     "ShardRemoval",
     "Transfer",
+    "UserAddition",
     "UserChange",
     "WantedLevel",
 ];
 
 /// Fields of which there is exactly one.
-const ONE_OF: [(&str, [&str; 2]); 5] = [
+const ONE_OF: [(&str, [&str; 2]); 6] = [
     ("Deadline", ["ttl_ms", "expires_at"]),
     ("Grant", ["prefix", "prefix_base64"]),
+    ("PrefixDeletion", ["prefix", "prefix_base64"]),
     ("Step_SetStep", ["value", "value_base64"]),
     ("Step_ExpireStep", ["ttl_ms", "expires_at"]),
     ("Step_CheckStep", ["version", "present"]),
@@ -128,12 +132,11 @@ pub(super) fn complete(schemas: &mut Value) {
         constrain(&mut schemas["SettingsChange"]["properties"][name], setting);
     }
     schemas["Command"]["properties"]["command"]["items"] = word();
-    each_object(schemas, &mut |object| {
-        if object.get("format").is_some_and(|format| format == "bytes") {
-            // The name that OpenAPI has for base64.
-            object.insert("format".to_owned(), json!("byte"));
-        }
-    });
+    let deletion = &mut schemas["PrefixDeletion"]["properties"];
+    deletion["prefix"]["minLength"] = json!(1);
+    deletion["prefix"]["maxLength"] = json!(MAX_KEY_BYTES);
+    deletion["prefix_base64"]["minLength"] = json!(4);
+    deletion["cursor"]["pattern"] = json!(Cursor::schema().pattern);
 }
 
 /// Merges the two parts of each member of a union: its tag and, by reference, its fields. Neither part can be closed
@@ -180,7 +183,7 @@ fn word() -> Value {
         "properties": { BYTES_FIELD: { "type": "string", "format": "byte" } },
         "additionalProperties": false,
     });
-    json!({ "oneOf": [{ "type": "string" }, { "type": "number" }, bytes] })
+    json!({ "oneOf": [{ "type": "string" }, { "type": "number", "format": "double" }, bytes] })
 }
 
 fn exactly_one(fields: &[&str]) -> Value {
@@ -192,17 +195,6 @@ fn require(schema: &mut Value, condition: Value) {
     match schema["allOf"].as_array_mut() {
         Some(conditions) => conditions.push(condition),
         None => schema["allOf"] = json!([condition]),
-    }
-}
-
-fn each_object(value: &mut Value, change: &mut dyn FnMut(&mut Map<String, Value>)) {
-    match value {
-        Value::Object(object) => {
-            change(object);
-            object.values_mut().for_each(|value| each_object(value, change));
-        }
-        Value::Array(items) => items.iter_mut().for_each(|value| each_object(value, change)),
-        _ => {}
     }
 }
 

@@ -1,49 +1,51 @@
-    // Send requests below the path that the page was loaded from.
-    const base = location.pathname.slice(0, -"/docs".length);
-    if (base) spec.servers = [{ url: location.origin + base }];
+// Adapts `spec`, the OpenAPI document, to the page, and starts Swagger UI.
 
-    // A page cannot set the session cookie, so Authorize offers only the token.
-    delete spec.components.securitySchemes.session;
-    for (const holder of [spec, ...Object.values(spec.paths).flatMap(Object.values)]) {
-        holder.security &&= holder.security.filter((choice) => !choice.session);
+// Send requests below the path that the page was loaded from.
+const base = location.pathname.slice(0, -"/docs".length);
+if (base) spec.servers = [{ url: location.origin + base }];
+
+// A page cannot set the session cookie, so Authorize offers only the token.
+delete spec.components.securitySchemes.session;
+for (const holder of [spec, ...Object.values(spec.paths).flatMap(Object.values)]) {
+    holder.security &&= holder.security.filter((choice) => !choice.session);
+}
+const login = `[log in to the dashboard](${location.origin}${base}/login)`;
+spec.info.description += `To try requests here, ${login} or choose Authorize. `;
+spec.info.description += `To generate a client, download [openapi.json](${location.origin}${base}/openapi.json).`;
+spec.components.securitySchemes.token.description += ` You need none if you ${login}.`;
+
+// The page offers the first media type, and shows bytes only as a file. Generated clients need bytes first, and a read
+// that offers nothing else.
+const key = spec.paths["/v1/kv/{key}"];
+const value = key.put.requestBody;
+value.content = { "text/plain": value.content["text/plain"], ...value.content };
+const envelope = { schema: { $ref: "#/components/schemas/Entry" } };
+for (const { responses: { 200: found } } of [key.get, key.head]) {
+    found.content = { "application/json": envelope, "application/msgpack": envelope, ...found.content };
+}
+
+// All errors have one form, so only the first of an operation shows it.
+for (const operation of Object.values(spec.paths).flatMap(Object.values)) {
+    const errors = Object.values(operation.responses ?? {}).filter((response) =>
+        Object.keys(response.content ?? {}).some((type) => type.startsWith("application/problem+json")));
+    for (const response of errors.slice(1)) {
+        delete response.content;
+        delete response.headers;
     }
-    const login = `[log in to the dashboard](${location.origin}${base}/login)`;
-    spec.info.description += `To try requests here, ${login} or choose Authorize.`;
-    spec.components.securitySchemes.token.description += ` You need none if you ${login}.`;
+}
 
-    // The page offers the first media type, and shows bytes only as a file. The document itself keeps bytes first,
-    // because generated clients take the first type.
-    const prefer = (holder, start) => {
-        const type = Object.keys(holder.content).find((type) => type.startsWith(start));
-        holder.content = { [type]: holder.content[type], ...holder.content };
-    };
-    const key = spec.paths["/v1/kv/{key}"];
-    prefer(key.put.requestBody, "text/plain");
-    prefer(key.get.responses["200"], "application/json");
-    prefer(key.head.responses["200"], "application/json");
-
-    // All errors have one form, so only the first of an operation shows it.
-    for (const operation of Object.values(spec.paths).flatMap(Object.values)) {
-        const errors = Object.values(operation.responses ?? {}).filter((response) =>
-            Object.keys(response.content ?? {}).some((type) => type.startsWith("application/problem+json")));
-        for (const response of errors.slice(1)) {
-            delete response.content;
-            delete response.headers;
-        }
-    }
-
-    // The examples of these writes touch only example keys. Every other write asks first.
-    const harmless = /^\/v1\/(kv\/.+|batch|command|auth\/login)$/;
-    const confirmChange = (request) => {
-        const path = new URL(request.url, location.href).pathname.slice(base.length);
-        if (["GET", "HEAD"].includes(request.method) || harmless.test(path)) return request;
-        const effect = path === "/v1/kv" ? "deletes all keys of the database" : "changes the running cluster or its accounts";
-        if (confirm(`${request.method} ${path} ${effect}. Send it?`)) return request;
-        // Swagger UI cannot show an error of this function, but it shows one of `fetch`.
-        const cancelled = Object.assign(new Error("The request was not sent."), { name: "Cancelled" });
-        return { ...request, userFetch: () => Promise.reject(cancelled) };
-    };
-
+// The examples of these writes touch only example keys. Every other write asks first.
+const harmless = /^\/v1\/(kv\/.+|batch|command|auth\/login)$/;
+const deletions = { "/v1/kv": "deletes all keys of the database", "/v1/prefix/delete": "deletes all keys with the prefix" };
+const confirmChange = (request) => {
+    const path = new URL(request.url, location.href).pathname.slice(base.length);
+    if (["GET", "HEAD"].includes(request.method) || harmless.test(path)) return request;
+    const effect = deletions[path] ?? "changes the running cluster or its accounts";
+    if (confirm(`${request.method} ${path} ${effect}. Send it?`)) return request;
+    // Swagger UI cannot show an error of this function, but it shows one of `fetch`.
+    const cancelled = Object.assign(new Error("The request was not sent."), { name: "Cancelled" });
+    return { ...request, userFetch: () => Promise.reject(cancelled) };
+};
 
 // Swagger UI's own filter matches only the names of groups.
 const opsFilter = (groups, phrase) => {
@@ -54,9 +56,12 @@ const opsFilter = (groups, phrase) => {
     .filter((group) => group.get("operations").size);
 };
 
-const options = {
+SwaggerUIBundle({
+  dom_id: "#ui",
+  spec,
+  deepLinking: true,
   requestInterceptor: confirmChange,
   defaultModelsExpandDepth: 0,
   filter: true,
   plugins: [() => ({ fn: { opsFilter } })],
-};
+});

@@ -32,6 +32,7 @@ use super::connection::Connection;
 use super::dispatch::Dispatch;
 use super::hosts::Hosts;
 use super::http2_body::Intake;
+use super::origins::Origins;
 use super::probes::Ops;
 use super::proxy::Proxies;
 use super::response_body::{Content, Outgoing};
@@ -138,23 +139,41 @@ pub struct Server {
     config: Config,
     pages: Option<BoxEndpoint<'static>>,
     grpc: Option<BoxEndpoint<'static>>,
+    origins: Origins,
 }
 
 impl Server {
     /// Binds the listener of the API; with `tls`, it speaks HTTPS only. Fails if the address is in use or not this machine's.
     pub async fn bind(config: Config, tls: Option<Arc<ServerTls>>) -> io::Result<Server> {
-        Ok(Server { port: Port::bind(config.listen, tls)?, config, pages: None, grpc: None })
+        Ok(Server {
+            port: Port::bind(config.listen, tls)?,
+            config,
+            pages: None,
+            grpc: None,
+            origins: Origins::default(),
+        })
     }
 
     /// Binds the listener of the probes at `address`.
     pub async fn bind_probes(address: SocketAddr, config: Config) -> io::Result<Server> {
         let config = Config { max_connections: PROBE_CONNECTIONS, ..config };
-        Ok(Server { port: Port::bind(address, None)?, config, pages: None, grpc: None })
+        Ok(Server {
+            port: Port::bind(address, None)?,
+            config,
+            pages: None,
+            grpc: None,
+            origins: Origins::default(),
+        })
     }
 
     /// Lets `proxies` name their clients with the PROXY protocol.
     pub(crate) fn behind(self, proxies: net::ProxyProtocol) -> Server {
         Server { port: self.port.behind(proxies), ..self }
+    }
+
+    /// Lets the pages of `origins` call the API with a token.
+    pub(crate) fn with_origins(self, origins: Origins) -> Server {
+        Server { origins, ..self }
     }
 
     /// Lets `pages` answer the paths that the API does not have.
@@ -182,6 +201,7 @@ impl Server {
         let router =
             Router::new(Arc::clone(&gate), self.config.hosts.clone(), default_consistency, body_timeout);
         let router = router.with_pages(self.pages.take()).behind(self.config.proxies.clone());
+        let router = router.with_origins(self.origins.clone());
         let traffic = router.traffic();
         let dispatch = Dispatch {
             router: Budgeted(router, memory.clone()),

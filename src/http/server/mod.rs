@@ -15,6 +15,7 @@ mod hosts;
 mod http2_body;
 mod identification;
 mod listener;
+mod origins;
 mod probes;
 mod proxy;
 mod response_body;
@@ -25,6 +26,7 @@ mod site_policy;
 pub use admin_socket::AdminSocket;
 pub use hosts::Hosts;
 pub use listener::{Config, Server, TLS_PROTOCOLS};
+pub(crate) use origins::Origins;
 pub use proxy::Proxies;
 #[cfg(test)]
 pub(crate) use router::Router;

@@ -14,6 +14,7 @@ use tokio::time::Instant;
 use super::exposition::{self, METRICS};
 use super::hosts::Hosts;
 use super::identification::{caller, identify};
+use super::origins::{Origins, expose, preflight};
 use super::proxy::{Proxies, client_address, forwarded, relocate};
 use super::routes::{GET, OTHER, Operation, Routes, SET, command_name, commands};
 use super::site_policy::SitePolicy;
@@ -21,7 +22,8 @@ use crate::boxed::boxed;
 use crate::http::api::{self, Api, api};
 use crate::http::codec::{Bodies, Coding, Form, Incoming, JSON, KEYS, Refusal, is_secure, key, set_session};
 use crate::http::document;
-use crate::http::openapi::{Page, below, page, service};
+use crate::http::documents::Waited;
+use crate::http::openapi::{Page, below, service};
 use crate::model::{Expiry, Principal};
 use crate::service::{
     Consistency, Error, Gate, Identity, Origin, Precondition, Put, Requester, SessionChange, Traffic,
@@ -34,19 +36,20 @@ const DOCUMENT: &str = "/openapi.json";
 /// The path of the page that shows it.
 const PAGE: &str = "/docs";
 
+/// The start of the paths of its scripts and styles.
+const PAGE_FILES: &str = "/docs/";
+
 /// The path that people try first.
 const ROOT: &str = "/";
 
 /// The methods of paths outside of the API.
 const READS: &str = "GET, HEAD";
 
-/// Paths with the same answer for everybody: their callers are not identified.
-const PUBLIC: [&str; 4] = [DOCUMENT, PAGE, "/healthz", "/readyz"];
-
 /// Everything that one HTTP listener answers.
 pub(crate) struct Router {
     gate: Arc<Gate>,
     admission: SitePolicy,
+    origins: Origins,
     proxies: Proxies,
     default_consistency: Consistency,
     bodies: Bodies,
@@ -105,6 +108,7 @@ impl Router {
             bodies: Bodies::new(body_timeout, Arc::clone(&gate)),
             gate,
             admission,
+            origins: Origins::default(),
             proxies: Proxies::default(),
             default_consistency,
             api,
@@ -122,6 +126,11 @@ impl Router {
     /// [`Error`] is a page that shows it, and gets its status.
     pub(super) fn with_pages(self, pages: Option<BoxEndpoint<'static>>) -> Router {
         Router { pages, ..self }
+    }
+
+    /// Serves the pages of `origins`.
+    pub(super) fn with_origins(self, origins: Origins) -> Router {
+        Router { origins, ..self }
     }
 
     /// Serves the clients of `proxies`.
@@ -151,13 +160,17 @@ impl Router {
         request: Request,
     ) -> (Result<Response, Refusal>, Option<SessionChange>) {
         let is_open = self.gate.kv().map_or(true, |kv| !kv.door().must_log_in);
-        if let Err(refusal) = self.admission.check(&request, is_open) {
-            return (Err(refusal), None);
+        match self.admission.check(&request, is_open) {
+            Ok(()) => {}
+            Err(Refusal::ForeignSite) if self.origins.allowed(&request).is_some() => {
+                return (boxed(self.serve_other_origin(asked, request)).await, None);
+            }
+            Err(refusal) => return (Err(refusal), None),
         }
         if self.is_socket {
             return (self.serve_to(Principal::Node, asked, request).await, None);
         }
-        if PUBLIC.contains(&request.uri().path()) {
+        if is_public(request.uri().path()) {
             return (self.routed(asked.operation, Principal::STRANGER, request).await, None);
         }
         match identify(&self.gate, &request).await {
@@ -168,6 +181,29 @@ impl Router {
             }
             Err(error) => (Err(error.into()), None),
         }
+    }
+
+    /// Serves a page of an allowed origin. It gets the API with the rights of its token, and never the dashboard or a cookie.
+    async fn serve_other_origin(&self, asked: &Asked<'_>, mut request: Request) -> Result<Response, Refusal> {
+        if let Some(response) = preflight(&request) {
+            return Ok(response);
+        }
+        request.headers_mut().remove(header::COOKIE);
+        let path = request.uri().path();
+        if path == DOCUMENT || asked.operation.is_some() && is_public(path) {
+            return self.routed(asked.operation, Principal::STRANGER, request).await;
+        }
+        if self.routes.allow(path).is_none() {
+            return Err(no_such_path(path));
+        }
+        // While the node starts, a token is not known to be wrong.
+        self.gate.kv()?;
+        let principal @ Principal::Credential(_) = identify(&self.gate, &request).await?.principal else {
+            return Err(Refusal::TokenRequired);
+        };
+        let mut response = self.serve_to(principal, asked, request).await?;
+        response.extensions_mut().remove::<SessionChange>();
+        Ok(response)
     }
 
     async fn serve_to(
@@ -240,7 +276,8 @@ impl Router {
     /// The OpenAPI document and its page. Each is made when it is first requested.
     fn documents(&self, request: &Request) -> Option<Result<Response, Refusal>> {
         let path = request.uri().path();
-        if ![DOCUMENT, PAGE, ROOT].contains(&path) || path == ROOT && self.pages.is_some() {
+        let file = path.strip_prefix(PAGE_FILES).and_then(|file| self.page.get_or_init(Page::new).file(file));
+        if file.is_none() && ![DOCUMENT, PAGE, ROOT].contains(&path) || path == ROOT && self.pages.is_some() {
             return None;
         }
         if !matches!(*request.method(), Method::GET | Method::HEAD) {
@@ -249,12 +286,15 @@ impl Router {
         if request.uri().query().is_some_and(|query| !query.is_empty()) {
             return Some(Err(Refusal::invalid("unknown query parameter; allowed parameters: none")));
         }
+        if let Some(file) = file {
+            return Some(Ok(file));
+        }
         if path == ROOT {
             let to_page = Response::builder().status(StatusCode::TEMPORARY_REDIRECT);
             return Some(Ok(to_page.header(header::LOCATION, HeaderValue::from_static(PAGE)).finish()));
         }
         if path == PAGE {
-            return Some(Ok(self.page.get_or_init(|| Page::new(page())).response()));
+            return Some(Ok(self.page.get_or_init(Page::new).response()));
         }
         let response = Response::builder().header(header::CONTENT_TYPE, HeaderValue::from_static(JSON));
         let document = self.document.get_or_init(|| document().into());
@@ -294,6 +334,7 @@ impl Endpoint for Router {
         let write = !matches!(*request.method(), Method::GET | Method::HEAD | Method::OPTIONS);
         let resolved = self.proxies.resolve(&mut request);
         let base_path = forwarded(&request).base_path.clone();
+        let origin = self.origins.allowed(&request);
         let asked = self.asked(&request);
         let span = trace::request(command_name(asked.command), || parent(&request));
         // Only a request that has a session, or may begin one, can change a cookie.
@@ -310,7 +351,9 @@ impl Endpoint for Router {
         let shown = answer.as_mut().ok().and_then(|page| page.extensions_mut().remove::<Error>());
         let shown = shown.map(Refusal::from);
         let failure = answer.as_ref().err().or(shown.as_ref()).and_then(Refusal::failure);
-        self.traffic.count(asked.command, failure, begun.elapsed());
+        let waited = answer.as_ref().ok().and_then(|response| response.extensions().get::<Waited>());
+        let took = begun.elapsed().saturating_sub(waited.map_or(Duration::ZERO, |waited| waited.0));
+        self.traffic.count(asked.command, failure, took);
         if let (Some(mut span), Some(code)) = (span, failure) {
             span.fail(code.name());
         }
@@ -321,6 +364,9 @@ impl Endpoint for Router {
         let change = response.extensions_mut().remove::<SessionChange>().or(change);
         let headers = response.headers_mut();
         relocate(headers, &base_path);
+        if let Some(origin) = origin {
+            expose(headers, origin);
+        }
         if let Some(change) = change {
             set_session(headers, &change, is_secure, &base_path);
             // The cookie is private even if the rest of the answer is not, as with a style sheet.
@@ -332,6 +378,11 @@ impl Endpoint for Router {
         headers.entry(header::CACHE_CONTROL).or_insert(HeaderValue::from_static("no-store"));
         Ok(response)
     }
+}
+
+/// Whether a path has the same response for everybody, so that its callers are not identified.
+fn is_public(path: &str) -> bool {
+    [DOCUMENT, PAGE, "/healthz", "/readyz"].contains(&path) || path.starts_with(PAGE_FILES)
 }
 
 /// The client's trace that the request belongs to.

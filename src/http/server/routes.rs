@@ -9,7 +9,7 @@ use poem_openapi::registry::{MetaOperation, MetaParamIn};
 use crate::http::codec::{Coding, Refusal, pairs, percent, title};
 
 /// The names of commands in metrics, and the operations behind each. The service's own counts have the same names.
-const COMMANDS: [(&str, &[&str]); 13] = [
+const COMMANDS: [(&str, &[&str]); 14] = [
     ("get", &["getKey", "headKey"]),
     ("set", &["putKey"]),
     ("delete", &["deleteKey"]),
@@ -21,7 +21,8 @@ const COMMANDS: [(&str, &[&str]); 13] = [
     ("clear", &["clearKeys"]),
     ("batch", &["batch"]),
     ("command", &["runCommand"]),
-    ("watch", &["watch"]),
+    ("watch", &["watch", "getChanges"]),
+    ("delete-prefix", &["prefixDelete"]),
     ("other", &[]),
 ];
 

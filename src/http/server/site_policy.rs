@@ -9,7 +9,7 @@
 //!   everybody has to log in, any name will do: such a page has no session here.
 //! * A browser's documents need a media type, and forms are refused
 //!   ([`Operation::check`](super::routes::Operation::check)). For other requests the browser asks first (CORS), and
-//!   the answer allows nothing.
+//!   the answer allows nothing. The router makes one exception, for [allowed origins](super::origins).
 //!
 //! The framing is checked too: exactly one `Host`, and no transfer coding but `chunked` (RFC 9112, 3.2 and 6.1). If
 //! this server and a proxy before it read a request differently, one client may get what another has sent.

@@ -97,6 +97,8 @@ impl Asked {
             "scanKeys" => (Method::GET, "/v1/kv", None),
             "getAnalysis" => (Method::GET, "/v1/analysis", None),
             "watch" => (Method::GET, "/v1/watch", None),
+            "getChanges" => (Method::GET, "/v1/changes", None),
+            "prefixDelete" => (Method::POST, "/v1/prefix/delete", Some(r#"{"prefix":"k"}"#)),
             "clearKeys" => (Method::DELETE, "/v1/kv?confirm=all", None),
             "batch" => {
                 (Method::POST, "/v1/batch", Some(r#"{"steps":[{"op":"set","key":"new","value":"v"}]}"#))
@@ -279,11 +281,13 @@ impl Stage {
                 let key = "k".repeat(4_097);
                 (&self.serving, asked.body(format!(r#"{{"steps":[{{"op":"get","key":"{key}"}}]}}"#)))
             }
-            Code::KeyTooLarge if id == "watch" => {
-                (&self.serving, asked.path(format!("/v1/watch?key={}", "k".repeat(4_097))))
+            Code::KeyTooLarge if matches!(id, "watch" | "getChanges") => {
+                let path = format!("{}?key={}", asked.path, "k".repeat(4_097));
+                (&self.serving, asked.path(path))
             }
             Code::Compacted => {
-                (&self.serving, asked.header("last-event-id", &format!("{:x}-1-0", u128::MAX)))
+                let path = format!("{}?after={:x}-1-0", asked.path, u128::MAX);
+                (&self.serving, asked.path(path))
             }
             Code::KeyTooLarge => (&self.serving, asked.key(&"k".repeat(4_097))),
             Code::Unauthenticated if id == "login" => {
@@ -341,7 +345,7 @@ impl Stage {
             Code::WrongType => (&self.serving, asked.key("hash")),
             Code::Conflict if id == "runCommand" => (&self.older, asked.body(r#"{"command":["HLEN","k"]}"#)),
             Code::Conflict
-                if ["/v1/kv", "/v1/batch", "/v1/watch", "/v1/analysis"]
+                if ["/v1/kv", "/v1/batch", "/v1/watch", "/v1/changes", "/v1/prefix", "/v1/analysis"]
                     .iter()
                     .any(|path| asked.path.starts_with(path)) =>
             {

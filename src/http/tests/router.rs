@@ -100,7 +100,7 @@ async fn browsers_are_told_what_they_may_do() {
     let page = client.get("/docs").send().await;
     page.assert_status_is_ok();
     let policy = page.0.header("content-security-policy").expect("a policy");
-    assert!(policy.starts_with("default-src 'none'") && policy.contains("script-src 'sha256-"), "{policy}");
+    assert!(policy.starts_with("default-src 'none'") && policy.contains("script-src 'self';"), "{policy}");
     assert!(!policy.contains("unsafe") && !policy.contains("http"), "{policy}");
     assert_problem(client.get("/docs?x=1").send().await, Code::InvalidArgument).await;
     node.close().await.expect("a clean stop");

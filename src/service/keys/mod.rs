@@ -14,5 +14,6 @@ mod strings;
 pub use batch::{Step, StepDone};
 pub(crate) use content::{CollectionEntry, Content};
 pub use prefix::Tally;
+pub(crate) use prefix::{DeletePrefix, PrefixDeleted};
 pub(crate) use search::Search;
 pub(crate) use strings::Keys;

@@ -1,7 +1,7 @@
 //! Counts or removes all keys with a prefix.
 //!
-//! Both scan the whole store page by page, for at most half the request timeout. Another removal takes the rest. Both
-//! may miss keys that are written meanwhile.
+//! Both scan the whole store page by page, for at most half the request timeout. Another removal continues at the
+//! cursor. Both may miss keys that are written meanwhile.
 
 use bytes::Bytes;
 use tokio::time::Instant;
@@ -29,6 +29,23 @@ pub struct Tally {
     pub is_whole: bool,
 }
 
+/// A request to delete the keys with a prefix.
+#[derive(Clone, Debug)]
+pub(crate) struct DeletePrefix {
+    pub(crate) database: Database,
+    pub(crate) prefix: Bytes,
+    /// 0, or the cursor of an unfinished deletion.
+    pub(crate) cursor: u64,
+}
+
+/// The result of one [`DeletePrefix`].
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct PrefixDeleted {
+    pub(crate) keys: u64,
+    /// `None` if the scan reached the end.
+    pub(crate) cursor: Option<u64>,
+}
+
 impl Keys {
     /// Counts the keys that begin with `prefix`, and names up to `examples` of them.
     pub(crate) async fn count_in(
@@ -41,7 +58,14 @@ impl Keys {
         let until = self.half_time();
         let (mut tally, mut cursor) = (Tally::default(), Some(0));
         while let Some(from) = cursor.filter(|from| *from == 0 || Instant::now() < until) {
-            let page = self.page(caller, database, prefix, from, COUNTED_AT_ONCE).await?;
+            let scan = KeyScan {
+                database,
+                prefix: prefix.clone(),
+                cursor: from,
+                limit: COUNTED_AT_ONCE,
+                values: false,
+            };
+            let page = self.page(caller, &scan, from == 0).await?;
             tally.keys += page.items.len() as u64;
             let missing = examples.saturating_sub(tally.examples.len());
             tally.examples.extend(page.items.into_iter().take(missing).map(|(item, _)| item.key));
@@ -51,52 +75,74 @@ impl Keys {
         Ok(tally)
     }
 
-    /// Removes the keys that begin with `prefix`. After an error some of them may be gone.
-    pub(crate) async fn delete_all_in(
+    /// As [`Keys::delete_prefix`], but only if the caller may write every key with the prefix. So a finished deletion
+    /// leaves none.
+    pub(crate) async fn delete_whole_prefix(
         &self,
         caller: &Requester,
-        database: Database,
-        prefix: &Bytes,
-    ) -> Result<Tally, Error> {
-        let until = self.half_time();
-        let (mut tally, mut cursor) = (Tally::default(), Some(0));
-        while let Some(from) = cursor.filter(|from| *from == 0 || Instant::now() < until) {
-            let in_part = |error| match tally.keys {
-                0 => error,
-                keys => Error::Unconfirmed(format!("{keys} keys were deleted before this error: {error}")),
-            };
-            let page = self.page(caller, database, prefix, from, REMOVED_AT_ONCE).await.map_err(in_part)?;
-            let delete = |key| Command::Delete { key, condition: Condition::Always };
-            let commands: Vec<Command> = page.items.into_iter().map(|(item, _)| delete(item.key)).collect();
-            if !commands.is_empty() {
-                let transaction = Transaction {
-                    mode: Mode::Each,
-                    principal: caller.principal,
-                    checks: Vec::new(),
-                    commands,
-                };
-                let reply = self.perform(caller, "delete", transaction, Vec::new()).await.map_err(in_part)?;
-                let deleted = reply.outcomes.iter().filter(|outcome| matches!(outcome, Outcome::Deleted));
-                tally.keys += deleted.count() as u64;
-            }
-            cursor = page.cursor;
+        request: DeletePrefix,
+    ) -> Result<PrefixDeleted, Error> {
+        self.access.settle(&caller.principal, Consistency::Linearizable).await?;
+        if !self.access.may_write(&caller.principal, Some(&request.prefix)) {
+            return Err(Error::Forbidden);
         }
-        tally.is_whole = cursor.is_none();
-        Ok(tally)
+        self.delete_prefix(caller, request).await
     }
 
-    async fn page(
+    /// Deletes the keys with a prefix that the caller can see. After an error some of them may be gone.
+    pub(crate) async fn delete_prefix(
         &self,
         caller: &Requester,
-        database: Database,
-        prefix: &Bytes,
-        cursor: u64,
-        limit: usize,
-    ) -> Result<Listing, Error> {
+        DeletePrefix { database, prefix, cursor }: DeletePrefix,
+    ) -> Result<PrefixDeleted, Error> {
+        let until = self.half_time();
+        let mut scan = KeyScan { database, prefix, cursor, limit: REMOVED_AT_ONCE, values: false };
+        let mut keys = 0;
+        loop {
+            let next = self.delete_page(caller, &scan, scan.cursor == cursor, &mut keys).await;
+            let next = next.map_err(|error| match keys {
+                0 => error,
+                keys => Error::Unconfirmed(format!("{keys} keys were deleted before this error: {error}")),
+            })?;
+            match next {
+                Some(next) if Instant::now() < until => scan.cursor = next,
+                cursor => return Ok(PrefixDeleted { keys, cursor }),
+            }
+        }
+    }
+
+    /// Deletes the keys of one page, and adds them to `deleted`. Returns the next cursor.
+    async fn delete_page(
+        &self,
+        caller: &Requester,
+        scan: &KeyScan,
+        is_first: bool,
+        deleted: &mut u64,
+    ) -> Result<Option<u64>, Error> {
+        let page = self.page(caller, scan, is_first).await?;
+        let delete = |key| Command::Delete { key, condition: Condition::Always };
+        let commands: Vec<Command> = page.items.into_iter().map(|(item, _)| delete(item.key)).collect();
+        if commands.is_empty() {
+            return Ok(page.cursor);
+        }
+        let transaction =
+            Transaction { mode: Mode::Each, principal: caller.principal, checks: Vec::new(), commands };
+        let mut result = Ok(page.cursor);
+        for outcome in self.perform(caller, "delete", transaction, Vec::new()).await?.outcomes {
+            match outcome {
+                Outcome::Deleted => *deleted += 1,
+                Outcome::Denied(denial) => result = Err(denial.into()),
+                _ => {}
+            }
+        }
+        result
+    }
+
+    /// The first page of each request is linearizable, because an earlier request may have gone to another node.
+    async fn page(&self, caller: &Requester, scan: &KeyScan, is_first: bool) -> Result<Listing, Error> {
         let first = Consistency::Linearizable;
-        let consistency = if cursor == 0 { first } else { self.later_consistency(first) };
-        let scan = KeyScan { database, prefix: prefix.clone(), cursor, limit, values: false };
-        Ok(self.list(caller, &scan, consistency).await?.0)
+        let consistency = if is_first { first } else { self.later_consistency(first) };
+        Ok(self.list(caller, scan, consistency).await?.0)
     }
 
     fn half_time(&self) -> Instant {

@@ -7,7 +7,7 @@ use crate::model::{Database, Principal, Query, Transaction};
 use crate::raft::{Consistency, Read, Reply};
 use crate::service::error::Error;
 use crate::service::execute::{Draft, Edit, Edited};
-use crate::service::keys::{Step, StepDone, Tally};
+use crate::service::keys::{DeletePrefix, Step, StepDone, Tally};
 use crate::service::request::{
     Countdown, Delete, Describe, Entry, Expire, Get, Incr, Page, Put, Scan, Sum, Written,
 };
@@ -104,7 +104,9 @@ impl Kv {
     /// # Errors
     /// After an error some of the keys may be gone.
     pub async fn delete_all(&self, principal: &Principal, prefix: &Bytes) -> Result<Tally, Error> {
-        self.keys.delete_all_in(&principal.into(), Database::DEFAULT, prefix).await
+        let request = DeletePrefix { database: Database::DEFAULT, prefix: prefix.clone(), cursor: 0 };
+        let deleted = self.keys.delete_prefix(&principal.into(), request).await?;
+        Ok(Tally { keys: deleted.keys, examples: Vec::new(), is_whole: deleted.cursor.is_none() })
     }
 
     /// Does all steps or none. A batch that only reads is one linearizable read.

@@ -1,5 +1,7 @@
 //! The events of a watch: its terms, and how they are taken from the feed of this node.
 
+use std::time::Duration;
+
 use bytes::Bytes;
 
 use crate::model::{Access, Bookmark, Cause, Database, Key, Kind, Principal, Role, Timestamp, Version};
@@ -66,6 +68,23 @@ pub(crate) struct Update {
     pub(crate) position: Bookmark,
 }
 
+/// A page of events, for a client that does not stream.
+#[derive(Clone, Debug)]
+pub(crate) struct Changes {
+    pub(crate) events: Vec<Event>,
+    /// The position at which the next page starts.
+    pub(crate) position: Bookmark,
+    /// The time that the request has waited for a new event.
+    pub(crate) waited: Duration,
+}
+
+impl Event {
+    /// The approximate encoded size.
+    pub(super) fn bytes(&self) -> usize {
+        EVENT_BYTES + self.key.len() + self.value.as_ref().map_or(0, Bytes::len)
+    }
+}
+
 impl Watch {
     /// Takes the next matching events from the feed. A swap of the database has no events for its new keys.
     pub(crate) fn read(&self, reader: &mut FeedReader) -> Result<Vec<Event>, Compacted> {
@@ -87,19 +106,19 @@ impl Watch {
                         count = ordinal;
                         break;
                     }
-                    let value = self.values.then(|| events.value(header)).flatten();
-                    bytes += EVENT_BYTES + events.key(header).len() + value.as_ref().map_or(0, Bytes::len);
-                    selected.push(Event {
+                    let event = Event {
                         position: start.after(ordinal + 1, events.headers().len()).into(),
                         cause: header.cause,
                         database: header.database,
                         kind: (header.cause != Cause::Clear).then_some(header.kind),
                         key: events.shared_key(header),
                         version: header.version,
-                        value,
+                        value: self.values.then(|| events.value(header)).flatten(),
                         deadline: header.deadline,
                         more: true,
-                    });
+                    };
+                    bytes += event.bytes();
+                    selected.push(event);
                 }
                 if header.ends_transaction {
                     selected.last_mut().into_iter().for_each(|last| last.more = false);

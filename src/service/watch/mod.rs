@@ -7,7 +7,7 @@ mod positions;
 mod shards;
 mod watcher;
 
-pub(crate) use events::{Event, Update, Watch, WatchKeys};
+pub(crate) use events::{Changes, Event, Update, Watch, WatchKeys};
 pub(crate) use listen::Subscriptions;
 pub(crate) use positions::Watches;
 pub(crate) use watcher::{EventStream, Watcher};

@@ -33,6 +33,8 @@ pub(crate) struct Polls {
     database: Database,
     layout: u64,
     positions: Vec<Position>,
+    /// By the place of the shard. Its first response comes at once, with the events that it has.
+    has_responded: Vec<bool>,
     open: FuturesUnordered<BoxFuture<'static, Polled>>,
     ready: Option<Polled>,
 }
@@ -73,13 +75,18 @@ impl Polls {
             return Err(Error::Compacted);
         }
         let (watches, open) = (Arc::clone(watches), FuturesUnordered::new());
-        let polls = Polls { watches, request, database, layout, positions, open, ready: None };
+        let has_responded = vec![false; positions.len()];
+        let polls = Polls { watches, request, database, layout, positions, has_responded, open, ready: None };
         (0..polls.positions.len()).for_each(|place| polls.poll(place));
         Ok(polls)
     }
 
     pub(crate) fn bookmark(&self) -> Bookmark {
         Bookmark::new(self.layout, &self.positions).expect("some shard owns hash slots")
+    }
+
+    pub(crate) fn have_all_responded(&self) -> bool {
+        !self.has_responded.contains(&false)
     }
 
     /// Waits until a shard has responded. Cancel safe.
@@ -115,13 +122,19 @@ impl Polls {
         };
         let events = events.into_iter().map(decode).collect::<Option<_>>().ok_or(Error::Internal)?;
         self.positions[place] = position.parse()?;
+        self.has_responded[place] = true;
         self.poll(place);
         Ok(events)
     }
 
     fn poll(&self, place: usize) {
         let (watches, position) = (Arc::clone(&self.watches), self.positions[place]);
-        let request = WatchRequest { after: position.to_string(), waits: true, ..self.request.clone() };
+        let request = WatchRequest {
+            after: position.to_string(),
+            waits: true,
+            is_immediate: !self.has_responded[place],
+            ..self.request.clone()
+        };
         let poll = async move {
             let map = watches.shards.map()?;
             let shard =
@@ -174,20 +187,27 @@ impl Watches {
             false => WatchKeys::Key(request.keys.decode().ok_or(MALFORMED)?),
         };
         let watch = Watch { database, keys, after: None, values: request.values };
-        let until = deadline.min(Instant::now() + POLL_TIME);
+        let wait = if request.is_immediate { Duration::ZERO } else { POLL_TIME };
+        let until = deadline.min(Instant::now() + wait);
         self.node.barrier(Consistency::Linearizable, deadline).await?;
-        let start = if request.after.is_empty() { self.node.feed_end() } else { request.after.parse()? };
+        let end = self.node.feed_end();
+        let start = if request.after.is_empty() { end } else { request.after.parse()? };
         let mut reader = self.node.feed_reader(watch.keys.prefix(), start);
         reader.peek()?;
-        let mut events = loop {
-            let events = if request.waits { watch.read(&mut reader)? } else { Vec::new() };
-            if !request.waits || !events.is_empty() || Instant::now() >= until {
+        let events = loop {
+            let mut events = if request.waits { watch.read(&mut reader)? } else { Vec::new() };
+            watch.authorize(&self.node, &principal, &mut events)?;
+            let is_behind = reader.position().index < end.index;
+            if !request.waits || !events.is_empty() || !is_behind && Instant::now() >= until {
                 break events;
             }
-            // After the timeout the feed is read once more, which moves the position on.
-            let _ = timeout_at(until, reader.readable()).await;
+            if is_behind {
+                reader.readable().await;
+            } else {
+                // After the timeout the feed is read once more, which moves the position on.
+                let _ = timeout_at(until, reader.readable()).await;
+            }
         };
-        watch.authorize(&self.node, &principal, &mut events)?;
         Ok(WatchReply {
             events: events.into_iter().map(encode).collect(),
             position: reader.position().to_string(),

@@ -24,12 +24,12 @@ use futures_util::{Stream, stream};
 use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
 
-use super::events::{Event, Update, Watch, WatchKeys};
+use super::events::{Changes, Event, Update, Watch, WatchKeys};
 use super::positions::Watches;
 use super::shards::Polls;
 use crate::boxed::boxed;
 use crate::model::limits::MAX_KEY_BYTES;
-use crate::model::{Principal, Query, SlotSet};
+use crate::model::{Bookmark, Principal, Query, SlotSet};
 use crate::raft::{Consistency, FeedReader};
 use crate::service::context::{Context, Requester};
 use crate::service::error::Error;
@@ -37,6 +37,12 @@ use crate::service::watchers::Registration;
 
 /// A watcher without events gets a progress mark after this time.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(5);
+
+/// A page ends with the event in which it reaches this size.
+const PAGE_BYTES: usize = 1 << 20;
+
+/// The longest wait of a page while the node drains. Without any, clients would poll in a loop.
+const DRAINING_WAIT: Duration = Duration::from_millis(250);
 
 const BEHIND: Error =
     Error::Unavailable("this node could not confirm its state for auth.max_stale_ms: resume on another node");
@@ -151,13 +157,50 @@ impl Watcher {
         })
     }
 
+    /// Up to `limit` events. It waits at most `wait` for the first one, but is empty only if no event was acknowledged
+    /// before the watch started.
+    pub(crate) async fn page(mut self, limit: usize, wait: Duration) -> Result<Changes, Error> {
+        let started = Instant::now();
+        let end = self.watches.node.feed_end().index;
+        let mut page =
+            Changes { events: Vec::new(), position: self.source.position(), waited: Duration::ZERO };
+        let mut bytes = 0;
+        loop {
+            if self.registration.is_behind() {
+                return Err(BEHIND);
+            }
+            for event in self.read()? {
+                bytes += event.bytes();
+                page.position = event.position.clone();
+                page.events.push(event);
+                if page.events.len() >= limit || bytes >= PAGE_BYTES {
+                    return Ok(page);
+                }
+            }
+            if !self.source.has_reached(end) {
+                self.source.readable().await;
+                continue;
+            }
+            let is_draining = self.draining.is_cancelled();
+            let deadline = started + if is_draining { wait.min(DRAINING_WAIT) } else { wait };
+            let now = Instant::now();
+            if !page.events.is_empty() || now >= deadline {
+                return Ok(Changes { position: self.source.position(), ..page });
+            }
+            tokio::select! {
+                biased;
+                () = self.source.readable() => {}
+                () = self.registration.changed() => {}
+                () = self.draining.cancelled(), if !is_draining => {}
+                () = sleep_until(deadline) => {}
+            }
+            page.waited += now.elapsed();
+        }
+    }
+
     fn update(&mut self, events: Vec<Event>) -> Update {
         self.progress_due = Some(Instant::now() + PROGRESS_INTERVAL);
-        let position = match &self.source {
-            Source::Feed(reader) => reader.position().into(),
-            Source::Shards(polls) => polls.bookmark(),
-        };
-        Update { events, position }
+        Update { events, position: self.source.position() }
     }
 
     fn read(&mut self) -> Result<Vec<Event>, Error> {
@@ -181,6 +224,21 @@ impl Watcher {
 }
 
 impl Source {
+    fn position(&self) -> Bookmark {
+        match self {
+            Source::Feed(reader) => reader.position().into(),
+            Source::Shards(polls) => polls.bookmark(),
+        }
+    }
+
+    /// Whether the feed is read up to the log index `end`, or each shard has sent its first events.
+    fn has_reached(&self, end: u64) -> bool {
+        match self {
+            Source::Feed(reader) => reader.position().index >= end,
+            Source::Shards(polls) => polls.have_all_responded(),
+        }
+    }
+
     /// Waits until there may be events. Cancel safe.
     async fn readable(&mut self) {
         match self {

@@ -6,7 +6,7 @@ use poem::Response;
 
 use super::place::Place;
 use crate::model::Database;
-use crate::service::{Error, Tally};
+use crate::service::{DeletePrefix, Error, PrefixDeleted};
 use crate::ui::context::Context;
 use crate::ui::frame::{Frame, Section, page_with, see_other};
 use crate::ui::health::Tone;
@@ -54,12 +54,12 @@ pub(in crate::ui) async fn clear(context: &Context, visit: &Visit) -> Result<Res
     if place.search.text.is_empty() {
         return Ok(see_other(&place.list()));
     }
-    let prefix = Bytes::from(place.search.text);
-    let notice = match context.kv()?.keys.delete_all_in(&visit.caller, place.database, &prefix).await {
-        Ok(Tally { keys, is_whole: true, .. }) => {
+    let request = DeletePrefix { database: place.database, prefix: place.search.text.into(), cursor: 0 };
+    let notice = match context.kv()?.keys.delete_prefix(&visit.caller, request).await {
+        Ok(PrefixDeleted { keys, cursor: None }) => {
             Notice::new(Tone::Good, format!("{} deleted", counted(keys, "key")), "")
         }
-        Ok(Tally { keys, .. }) => {
+        Ok(PrefixDeleted { keys, .. }) => {
             let text = "There are too many keys for one request. Repeat until none is left.";
             Notice::new(Tone::Warning, format!("{} deleted so far", counted(keys, "key")), text)
         }

@@ -178,7 +178,7 @@ fn preconditions() {
         // Well-formed tags, but of no version of the key; 20 digits may be a version, though this one is beyond 64 bits.
         for value in [
             "\"x\"",
-            "W/\"3\"",
+            "W/\"2\"",
             "\"-3\"",
             "\"999999999999999999999\"",
             "\"\"",
@@ -402,7 +402,15 @@ fn stats_compaction_and_documents() {
     let page = node.get("/docs");
     assert_eq!(page.header("content-type"), Some("text/html; charset=utf-8"));
     let page = String::from_utf8(page.body).expect("UTF-8");
-    assert!(page.contains("/v1/kv/{key}") && page.contains("SwaggerUIBundle"));
+    let files: Vec<_> = page.split('"').filter(|text| text.starts_with("docs/")).collect();
+    let files: Vec<_> = files.iter().map(|path| node.get(&format!("/{path}"))).collect();
+    assert!(page.len() < 2_000 && files.len() == 3, "{page}");
+    assert!(
+        files.iter().all(|file| file.header("cache-control").is_some_and(|kept| kept.ends_with("immutable")))
+    );
+    assert!(String::from_utf8_lossy(&files[2].body).contains("/v1/kv/{key}"));
+    assert_eq!(node.get("/docs/other-version/start.js").header("cache-control"), Some("no-store"));
+    node.get("/docs/other-version/other.js").problem(404, "not-found");
     assert!(
         !page.contains("src=\"http") && !page.contains("href=\"http"),
         "the page needs nothing from elsewhere"

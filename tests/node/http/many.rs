@@ -154,7 +154,7 @@ fn reads_are_conditional() {
             assert_eq!(node.send(method, "/v1/kv/k", &[("If-Match", "\"2\"")], b"").status, 412);
             assert_eq!(
                 node.send(method, "/v1/kv/k", &[("If-Match", "W/\"1\"")], b"").status,
-                412,
+                200,
                 "a weak tag"
             );
             assert_eq!(node.send(method, "/v1/kv/k", &[("If-Match", "\"2\", \"1-json\"")], b"").status, 200);

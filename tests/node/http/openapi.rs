@@ -82,9 +82,8 @@ fn what_is_needed_stands_first() {
     let document: Value = serde_json::from_str(&text).expect("JSON");
     let tags = document["tags"].as_array().expect("tags").iter().map(|tag| tag["name"].as_str());
     assert!(tags.eq(["Keys", "Cluster", "Accounts", "Users", "Node", "Probes"].map(Some)));
-    let get = &text[place("\n      \"get\": {")..];
-    let answer = |media_type: &str| get.find(media_type).expect("GET answers with it");
-    assert!(answer("\"application/octet-stream\"") < answer("\"application/json"));
+    let value = document["paths"]["/v1/kv/{key}"]["get"]["responses"]["200"]["content"].as_object();
+    assert!(value.expect("media types").keys().eq(["application/octet-stream"]));
     let operations = document["paths"]
         .as_object()
         .expect("paths")

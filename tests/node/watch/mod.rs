@@ -4,5 +4,6 @@ mod dashboard;
 mod events;
 mod lifetime;
 mod manual;
+mod pages;
 mod positions;
 pub(crate) mod support;

@@ -321,6 +321,9 @@ pub(crate) struct WatchRequest {
     /// Whether the responder waits for events. Otherwise it only checks the position.
     #[prost(bool, tag = "6")]
     pub(crate) waits: bool,
+    /// With `waits`: the responder sends the events that it has, even if there is none. An older version waits.
+    #[prost(bool, tag = "7")]
+    pub(crate) is_immediate: bool,
 }
 
 #[derive(Clone, PartialEq, Message)]
