@@ -21,9 +21,9 @@ install_python_tools() { # install_python_tools [TESTS ENVIRONMENT]
     cp "$tests/constraints.txt" "$tools/constraints.txt"
 }
 
-# Installs a package of Debian, unless one of its programs is there.
+# Installs a package of Debian, unless one of its programs, or a file with an absolute path, is there.
 install_debian_tool() { # install_debian_tool PROGRAM PACKAGE
-    command -v "$1" >/dev/null && return
+    if [[ $1 == /* && -e $1 ]] || command -v "$1" >/dev/null; then return; fi
     as_root apt-get update -qq
     as_root env DEBIAN_FRONTEND=noninteractive apt-get install -qq --no-install-recommends "$2" >&2
 }

@@ -1,0 +1,5 @@
+package io.gsonfire;
+
+public interface TypeSelector<T> {
+    Class<? extends T> getClassForElement(com.google.gson.JsonElement element);
+}
