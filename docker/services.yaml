@@ -48,6 +48,8 @@ services:
     environment: &base-environment
       # With `shared`, Sentinel clients get the leader and its replicas.
       KVORUM_SENTINEL_MASTER: ${KVORUM_SENTINEL_MASTER:-}
+      # The pages of these origins may call the HTTP API with a token.
+      KVORUM_ALLOWED_ORIGINS: ${KVORUM_ALLOWED_ORIGINS:-}
       # Health checks and Prometheus metrics. This port is not published.
       KVORUM_OPS__LISTEN: 0.0.0.0:9100
       # Traces 1 % of requests, if the node has an endpoint.

@@ -155,6 +155,9 @@ http:
   # Extra names allowed in the `Host` header. The Service, Ingress and HTTPRoute names are always allowed
   # @schema {"items": {"type": "string"}}
   allowedHosts: []
+  # Origins whose pages may call the API with a token, such as `https://shop.example`
+  # @schema {"items": {"type": "string"}}
+  allowedOrigins: []
   # Path prefix of the dashboard and the API, such as `/kv`; also the path of the Ingress and the HTTPRoute
   # @schema {"pattern": "^(/[A-Za-z0-9._~-]+)*/?$"}
   basePath: ""

@@ -58,6 +58,9 @@ pub mod guide {
     #[cfg_attr(doc, doc = include_str!("links.txt"), doc = include_str!("guide/connect.md"))]
     pub mod connect {}
 
+    #[cfg_attr(doc, doc = include_str!("links.txt"), doc = include_str!("guide/http.md"))]
+    pub mod http {}
+
     #[cfg_attr(doc, doc = include_str!("links.txt"), doc = include_str!("guide/three_nodes.md"))]
     pub mod three_nodes {}
 

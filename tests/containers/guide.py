@@ -19,7 +19,8 @@ from ports import free_port
 from project import BUILD, ENVIRONMENT, HTTP_PORT, IMAGE, NAME, REDIS_PORT, ROOT, TIMEOUT_S, shell
 from transcript import GUIDE, Step, steps
 
-IN_CHECKOUT = ["start", "first_start", "connect", "trial", "size", "queues", "backup", "undo", "monitor", "upgrade"]
+IN_CHECKOUT = ["start", "first_start", "connect", "http", "trial", "size", "queues", "backup", "undo", "monitor"]
+IN_CHECKOUT += ["upgrade"]
 IN_OWN_PROJECT = ["replace_redis", "three_nodes"]
 TRIAL_PORT = free_port()
 # The pages say that the results of these commands take a moment.

@@ -227,7 +227,7 @@ def check_emptied_lists():
     # The name of this job is a checksum of the values.
     values["overrides"] = {"settingsJob": {"metadata": {"name": "settings"}}}
     wanted = render(values)
-    for name in ("maintenance.pods", "imagePullSecrets", "http.allowedHosts", "http.trustedProxies", "httpRoute.hostnames"):
+    for name in ("maintenance.pods", "imagePullSecrets", "http.allowedHosts", "http.allowedOrigins", "http.trustedProxies", "httpRoute.hostnames"):
         if render(values, "--set", name + "={}") != wanted:
             yield f"{name}={{}} differs from an empty list"
 

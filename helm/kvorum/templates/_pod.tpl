@@ -126,6 +126,9 @@ spec:
             {{- if $hasUsers }}
             - {name: KVORUM_USERS_DIR, value: /secrets/users}
             {{- end }}
+            {{- with $root.Values.http.allowedOrigins | default list | compact }}
+            - {name: KVORUM_ALLOWED_ORIGINS, value: {{ join "," . | quote }}}
+            {{- end }}
             {{- with $root.Values.resp.sentinelMaster }}
             - {name: KVORUM_SENTINEL_MASTER, value: {{ quote . }}}
             {{- end }}

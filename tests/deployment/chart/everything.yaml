@@ -25,7 +25,11 @@ auth:
   users:
     default: {password: long enough}
     my_app: {existingSecret: app, existingSecretKey: redis, rules: "on ~app:* +@read"}
-http: {allowedHosts: [kv.example.org], basePath: /kv, trustedProxies: [10.0.0.0/8, "fd00::/8"]}
+http:
+  allowedHosts: [kv.example.org]
+  allowedOrigins: ["https://shop.example.org", "http://localhost:5173"]
+  basePath: /kv
+  trustedProxies: [10.0.0.0/8, "fd00::/8"]
 resp: {advertise: "$(POD_NAME).kv.example.org:6379"}
 service:
   type: LoadBalancer
