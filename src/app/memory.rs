@@ -21,14 +21,18 @@ const IDLE_INTERVAL: Duration = Duration::from_millis(100);
 /// How often the limit and the other processes are read. The kernel sums up a group for each read.
 const GROUP_INTERVAL: Duration = Duration::from_secs(1);
 
+/// Other processes are a cause of a shortage if they use more than this fraction of what the node does.
+const OTHERS_DIVISOR: u64 = 8;
+
 pub(super) struct MemorySampler {
     gate: Arc<Gate>,
     node: Node,
     sizing: Sizing,
     configured_bytes: Option<u64>,
     container: Option<Container>,
-    /// See [`MemoryUse::other_bytes`].
-    other_bytes: u64,
+    /// The memory of all else in the group whose limit kills.
+    group_other_bytes: u64,
+    has_reported_others: bool,
     /// The highest [`MemoryUse::client_bytes`] since the last purge.
     client_peak: u64,
 }
@@ -42,7 +46,8 @@ impl MemorySampler {
             sizing: setup.sizing(),
             configured_bytes: setup.extras.memory_bytes,
             container: None,
-            other_bytes: 0,
+            group_other_bytes: 0,
+            has_reported_others: false,
             client_peak: 0,
         };
         gate.fit_clients(sampler.sizing.client_bytes());
@@ -71,32 +76,59 @@ impl MemorySampler {
 
     fn read_group(&mut self) {
         self.container = Container::read(&Real, self.configured_bytes);
-        let limit_bytes = self.container.as_ref().map(|container| container.limit_bytes);
-        if limit_bytes != self.sizing.container_bytes {
+        let old = self.sizing;
+        self.sizing = Container::apply(self.container.as_ref(), old);
+        if self.sizing.container_bytes != old.container_bytes || self.sizing.hard_bytes != old.hard_bytes {
             tracing::info!(
-                limit_bytes,
-                old_bytes = self.sizing.container_bytes,
+                limit_bytes = self.sizing.container_bytes,
+                old_bytes = old.container_bytes,
+                is_soft = self.sizing.hard_bytes.is_some(),
                 "the memory limit of the container has changed"
             );
-            self.sizing.container_bytes = limit_bytes;
-            self.node.resize_container(limit_bytes);
+            self.node.resize_container(&self.sizing);
             self.gate.fit_clients(self.sizing.client_bytes());
             self.gate.set_pressure(Pressure::None);
         }
         let Some(container) = &self.container else { return };
         let group = container.used(&Real);
-        let other_files_bytes = if self.sizing.is_on_tmpfs { 0 } else { group.tmpfs_bytes };
-        self.other_bytes =
+        let other_files_bytes = group.tmpfs_bytes.saturating_sub(self.file_bytes(container));
+        self.group_other_bytes =
             group.process_bytes.saturating_sub(Anonymous::read(&Real).resident_bytes) + other_files_bytes;
+    }
+
+    /// The files of this node, if they are in memory.
+    fn file_bytes(&self, container: &Container) -> u64 {
+        if self.sizing.is_on_tmpfs { container.tmpfs_bytes(&Real) } else { 0 }
+    }
+
+    /// Warns once when other processes stop the writes, and again only after the group has had room.
+    fn report_others(&mut self, used: MemoryUse) {
+        let critical_bytes = self.sizing.critical_bytes(self.node.is_cache());
+        if used.total_bytes() < self.sizing.pressure_bytes() {
+            self.has_reported_others = false;
+        } else if let Some(container) = &self.container
+            && used.total_bytes() >= critical_bytes
+            && used.other_bytes > used.resident_bytes / OTHERS_DIVISOR
+            && !std::mem::replace(&mut self.has_reported_others, true)
+        {
+            tracing::warn!(
+                group = container.group().map(|path| path.display().to_string()),
+                limit_bytes = container.hard_bytes,
+                other_bytes = self.group_other_bytes,
+                own_bytes = used.resident_bytes,
+                "other processes fill the control group, so this node rejects writes of values before the kernel kills: raise the limit of the group, or move the node out of it"
+            );
+        }
     }
 
     fn sample(&mut self, elapsed: Duration) {
         let Some(container) = &self.container else { return };
-        let file_bytes = if self.sizing.is_on_tmpfs { container.used(&Real).tmpfs_bytes } else { 0 };
+        let file_bytes = self.file_bytes(container);
+        let other_bytes = self.group_other_bytes.saturating_sub(container.hard_bytes - container.limit_bytes);
         let measure = || MemoryUse {
             resident_bytes: Anonymous::read(&Real).bytes() + file_bytes,
             client_bytes: self.gate.client_bytes() + self.node.transit_bytes(),
-            other_bytes: self.other_bytes,
+            other_bytes,
         };
         let mut used = measure();
         // The free pages of a long write would count against the next one.
@@ -112,6 +144,7 @@ impl MemorySampler {
             self.client_peak = used.client_bytes;
         }
         self.node.observe_memory(used, elapsed);
+        self.report_others(used);
         self.gate.set_pressure(self.pressure(used.total_bytes()));
     }
 

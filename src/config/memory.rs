@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use crate::disk::Disk;
+use crate::sizing::Sizing;
 
 /// Where the groups are mounted.
 const ROOT: &str = "/sys/fs/cgroup";
@@ -16,11 +17,14 @@ const MAX_BYTES: u64 = 64 << 10;
 /// Version 1 writes "no limit" as a number of about this size.
 const UNLIMITED_BYTES: u64 = 1 << 60;
 
-/// The memory limit of this process.
+/// The memory limits of this process.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Container {
+    /// The lowest limit, which may only throttle.
     pub(crate) limit_bytes: u64,
-    /// The group that has the limit; `None` if it comes from the configuration.
+    /// The lowest limit that kills; `u64::MAX` if there is none.
+    pub(crate) hard_bytes: u64,
+    /// The group that has that one; `None` also if it comes from the configuration.
     group: Option<Group>,
 }
 
@@ -40,41 +44,62 @@ enum Group {
 }
 
 impl Container {
+    /// Sets the limits of a sizing.
+    pub(crate) fn apply(container: Option<&Container>, sizing: Sizing) -> Sizing {
+        let soft = container.filter(|container| container.limit_bytes < container.hard_bytes);
+        Sizing {
+            container_bytes: container.map(|container| container.limit_bytes),
+            hard_bytes: soft.map(|container| container.hard_bytes),
+            ..sizing
+        }
+    }
+
     /// The lowest of the limits of the control groups and the configured one.
     pub(crate) fn read(disk: &dyn Disk, configured_bytes: Option<u64>) -> Option<Container> {
         let groups = groups(disk);
         // Of equal limits the first wins, and the outermost group has the most processes.
-        let visible = groups.iter().rev().filter_map(|group| Some((group.limit_bytes(disk)?, Some(group))));
+        let visible = groups.iter().rev().filter_map(|group| Some((group.hard_bytes(disk)?, Some(group))));
         let inherited =
             groups.iter().find_map(|group| Some((group.inherited_limit_bytes(disk)?, Some(group))));
         let limits = visible.chain(inherited).chain(configured_bytes.map(|bytes| (bytes, None)));
-        let (limit_bytes, group) =
-            limits.filter(|(bytes, _)| *bytes < UNLIMITED_BYTES).min_by_key(|(bytes, _)| *bytes)?;
-        Some(Container { limit_bytes, group: group.cloned() })
+        let hard = limits.filter(|(bytes, _)| *bytes < UNLIMITED_BYTES).min_by_key(|(bytes, _)| *bytes);
+        let (hard_bytes, group) = hard.unwrap_or((u64::MAX, None));
+        let limit_bytes = groups.iter().filter_map(|group| group.soft_bytes(disk)).fold(hard_bytes, u64::min);
+        (limit_bytes < u64::MAX).then(|| Container { limit_bytes, hard_bytes, group: group.cloned() })
     }
 
-    /// The use of the group. A configured limit covers no other process, because its group is hidden.
+    /// The use of the group whose limit kills. A configured limit covers no other process, because its group is hidden.
     pub(crate) fn used(&self, disk: &dyn Disk) -> GroupUse {
         let used = match &self.group {
             Some(group) => group.used(disk),
-            None => groups(disk)
-                .iter()
-                .find_map(|own| own.used(disk))
-                .map(|used| GroupUse { process_bytes: 0, ..used }),
+            None => Some(GroupUse { process_bytes: 0, tmpfs_bytes: own_tmpfs_bytes(disk) }),
         };
         used.unwrap_or_default()
+    }
+
+    /// The files on a tmpfs that count as this process's own.
+    pub(crate) fn tmpfs_bytes(&self, disk: &dyn Disk) -> u64 {
+        if self.limit_bytes < self.hard_bytes { own_tmpfs_bytes(disk) } else { self.used(disk).tmpfs_bytes }
+    }
+
+    /// The directory of the group whose limit kills.
+    pub(crate) fn group(&self) -> Option<&Path> {
+        self.group.as_ref().map(Group::directory)
     }
 }
 
 impl Group {
-    fn limit_bytes(&self, disk: &dyn Disk) -> Option<u64> {
-        let files: &[&str] = match self {
-            Group::One(_) => &["memory.limit_in_bytes"],
-            // Above the second, the kernel throttles the process.
-            Group::Two(_) => &["memory.max", "memory.high"],
-        };
-        let limits = files.iter().filter_map(|file| self.read(disk, file)?.trim().parse().ok());
-        limits.filter(|limit| *limit < UNLIMITED_BYTES).min()
+    fn hard_bytes(&self, disk: &dyn Disk) -> Option<u64> {
+        self.limit(disk, if matches!(self, Group::One(_)) { "memory.limit_in_bytes" } else { "memory.max" })
+    }
+
+    /// Above this limit the kernel reclaims memory and throttles the group, but never kills.
+    fn soft_bytes(&self, disk: &dyn Disk) -> Option<u64> {
+        self.limit(disk, "memory.high").filter(|_| matches!(self, Group::Two(_)))
+    }
+
+    fn limit(&self, disk: &dyn Disk, file: &str) -> Option<u64> {
+        self.read(disk, file)?.trim().parse().ok().filter(|limit| *limit < UNLIMITED_BYTES)
     }
 
     /// Version 1 shows the limit of the parents even to a container that cannot see them.
@@ -98,10 +123,18 @@ impl Group {
         })
     }
 
-    fn read(&self, disk: &dyn Disk, file: &str) -> Option<String> {
+    fn directory(&self) -> &Path {
         let (Group::One(directory) | Group::Two(directory)) = self;
-        text(disk, &directory.join(file))
+        directory
     }
+
+    fn read(&self, disk: &dyn Disk, file: &str) -> Option<String> {
+        text(disk, &self.directory().join(file))
+    }
+}
+
+fn own_tmpfs_bytes(disk: &dyn Disk) -> u64 {
+    groups(disk).iter().find_map(|own| own.used(disk)).map_or(0, |used| used.tmpfs_bytes)
 }
 
 /// The lowest memory limit that a control group sets to this process, in bytes; `None` if there is none.
@@ -109,10 +142,10 @@ pub fn limit_bytes(disk: &dyn Disk) -> Option<u64> {
     Container::read(disk, None).map(|container| container.limit_bytes)
 }
 
-/// The memory that this process can take while a tenth of each limit, and of the machine, stays free for the others.
+/// The memory that this process can take while a tenth of each limit that kills, and of the machine, stays free for the others.
 pub(crate) fn spare_bytes(disk: &dyn Disk) -> u64 {
     let of_group = |group: &Group| {
-        let limit = group.limit_bytes(disk)?;
+        let limit = group.hard_bytes(disk)?;
         let used = group.used(disk)?;
         Some(limit.saturating_sub(used.process_bytes + used.tmpfs_bytes + limit / 10))
     };
@@ -188,6 +221,21 @@ mod tests {
     fn no_limit_is_none() {
         let files = [("memory.max", "max\n"), ("memory/memory.limit_in_bytes", "9223372036854771712\n")];
         assert_eq!(limit_bytes(&machine(&files)), None);
+    }
+
+    #[test]
+    fn other_processes_count_only_below_a_limit_that_kills() {
+        let soft = [("user.slice/memory.high", "60\n"), ("user.slice/memory.stat", "anon 20\n")];
+        let hard = [("memory.max", "100\n"), ("memory.stat", "anon 50\n")];
+        for (files, expected) in [(soft.to_vec(), [60, u64::MAX, 0]), ([soft, hard].concat(), [60, 100, 50])]
+        {
+            let disk = machine(&files);
+            let container = Container::read(&disk, None).unwrap();
+            assert_eq!(
+                [container.limit_bytes, container.hard_bytes, container.used(&disk).process_bytes],
+                expected
+            );
+        }
     }
 
     #[test]

@@ -25,14 +25,12 @@ impl Loaded {
         };
         let extras = self.extras();
         let sizing = Sizing {
-            container_bytes: Container::read(&Real, extras.memory_bytes)
-                .map(|container| container.limit_bytes),
             has_peers: peer.listen.is_some(),
             has_undo_window: !extras.raft.undo_window.span.is_zero(),
             configured,
             ..Sizing::default()
         };
-        place_sizing(sizing, data_dir)
+        place_sizing(Container::apply(Container::read(&Real, extras.memory_bytes).as_ref(), sizing), data_dir)
     }
 
     /// A program may also have changed the value after it was loaded.

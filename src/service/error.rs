@@ -87,8 +87,10 @@ pub enum Error {
         /// Seconds after which to try again.
         retry_after_s: u32,
     },
-    /// The store is full and its eviction policy makes no room.
-    #[error("the store is full and its eviction policy cannot free enough memory for this write")]
+    /// The store is full and its eviction policy makes no room, or the container of a node is full.
+    #[error(
+        "the store is full and its eviction policy cannot free enough memory for this write, or the container of a node is full"
+    )]
     OutOfMemory,
     /// The log cannot grow: the disk is full.
     #[error("the disk is full: writes are rejected until there is free space")]

@@ -27,7 +27,8 @@ pub(crate) struct MemoryUse {
     pub(crate) resident_bytes: u64,
     /// The part of that which clients hold.
     pub(crate) client_bytes: u64,
-    /// The rest of the control group: other processes, and the buffers of sockets.
+    /// The rest of the control group: other processes, and the buffers of sockets. Under a limit that only throttles, it is
+    /// the part of them that does not fit between that limit and the one that kills.
     pub(crate) other_bytes: u64,
 }
 
@@ -41,7 +42,7 @@ impl MemoryUse {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Estimate {
     pub(crate) bytes: u64,
-    /// The same if the node were alone in it.
+    /// The same if the node were alone in it, and only a limit that kills counted.
     pub(crate) sole_bytes: u64,
 }
 

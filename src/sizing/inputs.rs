@@ -7,6 +7,8 @@ pub(super) const MIB: u64 = 1 << 20;
 pub(crate) struct Sizing {
     /// The memory limit of the control group.
     pub(crate) container_bytes: Option<u64>,
+    /// Set if that limit only throttles: the one that kills, or `u64::MAX`.
+    pub(crate) hard_bytes: Option<u64>,
     /// The size of the file system of the data directory.
     pub(crate) disk_bytes: Option<u64>,
     /// The free space of that file system, plus the size of the log; 0 if unknown.
@@ -51,6 +53,12 @@ impl Sizing {
     /// Takes a new size of the disk, where 0 is unknown.
     pub(crate) fn on_disk(self, size_bytes: u64) -> Sizing {
         Sizing { disk_bytes: Some(size_bytes).filter(|bytes| *bytes > 0), ..self }
+    }
+
+    /// The sizing for the limit that kills, if that is a higher one.
+    pub(crate) fn hard(&self) -> Option<Sizing> {
+        let container_bytes = Some(self.hard_bytes?).filter(|bytes| *bytes < u64::MAX);
+        Some(Sizing { container_bytes, hard_bytes: None, ..*self })
     }
 
     pub(super) fn container(&self) -> u64 {

@@ -52,6 +52,11 @@ impl Failure {
     /// The store is full.
     pub(crate) const OUT_OF_MEMORY: Failure =
         Failure::coded(Code::OutOfMemory, "OOM command not allowed when used memory > 'maxmemory'.");
+    /// Clients know the first words.
+    pub(crate) const CONTAINER_FULL: Failure = Failure::coded(
+        Code::OutOfMemory,
+        "OOM command not allowed when used memory nears the limit of the container, which may have other processes too.",
+    );
     /// The command cannot run where it was called.
     pub(crate) const NOT_HERE: Failure = Failure::of("ERR command not allowed in this context");
     /// An atomic request needs more than one hash slot.
@@ -154,6 +159,7 @@ impl From<Fault> for Failure {
                 "OOM the command needs more memory than the node has free below its memory limit",
             ),
             Fault::OutOfMemory => Failure::OUT_OF_MEMORY,
+            Fault::ContainerFull => Failure::CONTAINER_FULL,
             Fault::CrossSlot => Failure::CROSS_SLOT,
             Fault::Misrouted(_) | Fault::Denied(Denial::Misrouted) => {
                 Failure::coded(Code::Unavailable, "TRYAGAIN the hash slot is moving to another shard")

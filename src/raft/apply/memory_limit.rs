@@ -51,7 +51,7 @@ pub(crate) struct MemoryLimit {
     resident_bytes: AtomicU64,
     /// The accounted bytes at the time of `resident_bytes`.
     sampled_bytes: AtomicU64,
-    estimator: Mutex<Capacity>,
+    estimators: Mutex<Estimators>,
     /// The two parts of the last [`Estimate`].
     capacity_bytes: AtomicU64,
     sole_capacity_bytes: AtomicU64,
@@ -65,6 +65,15 @@ pub(crate) struct MemoryLimit {
     reported_term: AtomicU64,
     /// The long requests of other nodes.
     reserved_bytes: Arc<AtomicU64>,
+}
+
+#[derive(Default)]
+struct Estimators {
+    lowest: Capacity,
+    /// For the limit that kills, if the lowest one only throttles.
+    hard: Capacity,
+    /// See [`Sizing::hard_bytes`].
+    hard_bytes: Option<u64>,
 }
 
 /// The memory of a long request of another node, until it is dropped.
@@ -89,7 +98,7 @@ impl MemoryLimit {
             max_with_files_bytes: AtomicU64::default(),
             resident_bytes: AtomicU64::default(),
             sampled_bytes: AtomicU64::default(),
-            estimator: Mutex::default(),
+            estimators: Mutex::default(),
             capacity_bytes: AtomicU64::default(),
             sole_capacity_bytes: AtomicU64::default(),
             peers: Mutex::default(),
@@ -98,18 +107,18 @@ impl MemoryLimit {
             reported_term: AtomicU64::default(),
             reserved_bytes: Arc::default(),
         };
-        limit.resize(sizing.container_bytes);
+        limit.resize(&sizing);
         limit
     }
 
-    /// Takes a new limit of the container. The estimate begins anew.
-    pub(crate) fn resize(&self, container_bytes: Option<u64>) {
-        let sizing = Sizing { container_bytes, ..self.first_sizing };
+    /// Takes new limits of the container. The estimate begins anew.
+    pub(crate) fn resize(&self, &Sizing { container_bytes, hard_bytes, .. }: &Sizing) {
+        let sizing = Sizing { container_bytes, hard_bytes, ..self.first_sizing };
         self.container_bytes.store(container_bytes.unwrap_or(u64::MAX), Relaxed);
         self.max_unlimited_bytes.store(sizing.unlimited_store_bytes(), Relaxed);
         self.max_with_files_bytes.store(sizing.max_store_with_files_bytes(), Relaxed);
-        *self.estimator.lock() = Capacity::default();
-        self.set_estimate(Estimate::UNBOUNDED, &sizing);
+        *self.estimators.lock() = Estimators { hard_bytes, ..Estimators::default() };
+        self.set_estimate(Estimate::UNBOUNDED, Estimate::UNBOUNDED, &sizing);
     }
 
     #[inline]
@@ -123,19 +132,29 @@ impl MemoryLimit {
         let bytes = self.replica.readings.bytes();
         self.sampled_bytes.store(bytes, Relaxed);
         self.resident_bytes.store(used.total_bytes(), Relaxed);
-        let mut estimator = self.estimator.lock();
+        let mut estimators = self.estimators.lock();
+        let hard_bytes = estimators.hard_bytes;
         if is_installing {
-            *estimator = Capacity::default();
+            *estimators = Estimators { hard_bytes, ..Estimators::default() };
         } else {
-            let sizing = Sizing { has_password_hashes: self.has_password_hashes(), ..self.sizing() };
-            self.set_estimate(estimator.observe(&sizing, used, bytes, elapsed), &sizing);
+            let sizing =
+                Sizing { has_password_hashes: self.has_password_hashes(), hard_bytes, ..self.sizing() };
+            let lowest = estimators.lowest.observe(&sizing, used, bytes, elapsed);
+            let hard = sizing.hard().map(|hard| estimators.hard.observe(&hard, used, bytes, elapsed));
+            self.set_estimate(lowest, hard.unwrap_or(lowest), &sizing);
         }
     }
 
-    fn set_estimate(&self, estimate: Estimate, sizing: &Sizing) {
-        let max_bytes = Capacity::max_bytes(sizing);
-        self.capacity_bytes.store(estimate.bytes.min(max_bytes), Relaxed);
-        self.sole_capacity_bytes.store(estimate.sole_bytes.min(max_bytes), Relaxed);
+    /// Takes the estimates for the lowest limit, and for the one that kills. Only that one may cost `last` keys.
+    fn set_estimate(&self, lowest: Estimate, hard: Estimate, sizing: &Sizing) {
+        let hard_max_bytes = Capacity::max_bytes(&sizing.hard().unwrap_or(*sizing));
+        // Below that level, there is only one ceiling for all classes.
+        let bytes = match self.replica.level() < Level::LAST_RESORT {
+            true => hard.bytes.min(hard_max_bytes),
+            false => lowest.bytes.min(Capacity::max_bytes(sizing)),
+        };
+        self.capacity_bytes.store(bytes, Relaxed);
+        self.sole_capacity_bytes.store(hard.sole_bytes.min(hard_max_bytes), Relaxed);
     }
 
     fn has_password_hashes(&self) -> bool {

@@ -49,12 +49,12 @@ pub(super) struct Warnings {
 }
 
 impl Node {
-    /// Takes a new memory limit of the container.
-    pub(crate) fn resize_container(&self, container_bytes: Option<u64>) {
+    /// Takes the memory limits of the container from `sizing`.
+    pub(crate) fn resize_container(&self, sizing: &Sizing) {
         let Group { batcher, snapshots, sizer, .. } = &*self.group;
-        sizer.resize_container(container_bytes);
-        batcher.memory.resize(container_bytes);
-        if container_bytes.is_none() {
+        sizer.resize_container(sizing.container_bytes);
+        batcher.memory.resize(sizing);
+        if sizing.container_bytes.is_none() {
             snapshots.observe_free_memory(u64::MAX);
         }
     }

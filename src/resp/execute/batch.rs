@@ -100,7 +100,8 @@ impl<'a> Batch<'a> {
                 return Rest::Rejected(calls);
             }
             Err(error) => {
-                let (failure, first) = (Failure::from(error), output.end());
+                let failure = if error == Error::OutOfMemory { out_of_memory(session) } else { error.into() };
+                let first = output.end();
                 calls.iter().for_each(|_| output.fail(&failure));
                 // All commands end as the first one does.
                 vec![first; calls.len()]
@@ -111,6 +112,12 @@ impl<'a> Batch<'a> {
         session.called(&ended, begun);
         Rest::None
     }
+}
+
+/// The reply to a write that has found no memory. It names the container if that of this node is the cause.
+pub(super) fn out_of_memory(session: &Session) -> Failure {
+    let is_container_full = session.shared.gate.kv().is_ok_and(|kv| kv.is_container_full());
+    if is_container_full { Failure::CONTAINER_FULL } else { Failure::OUT_OF_MEMORY }
 }
 
 /// Counts the commands that have replies.

@@ -207,5 +207,12 @@ async fn run(
 
 /// The reply to an EXEC that has failed. For a full store, clients know the reply of an aborted transaction.
 fn rejection(session: &mut Session, failure: Failure) -> Failure {
-    if failure.code == Code::OutOfMemory { abort(session, &Failure::OUT_OF_MEMORY) } else { failure }
+    match failure.code {
+        _ if failure == Failure::CONTAINER_FULL => abort(session, &failure),
+        Code::OutOfMemory => {
+            let failure = super::batch::out_of_memory(session);
+            abort(session, &failure)
+        }
+        _ => failure,
+    }
 }

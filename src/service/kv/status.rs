@@ -101,6 +101,11 @@ impl Kv {
         }
     }
 
+    /// Whether this node lacks the memory for any growth of the store.
+    pub(crate) fn is_container_full(&self) -> bool {
+        self.node.free_bytes() == 0
+    }
+
     /// The most accounted bytes after any entry since the start, or since [`Kv::reset_peak_bytes`].
     pub(crate) fn peak_bytes(&self) -> u64 {
         self.node.peak_bytes()

@@ -2,7 +2,10 @@
 
 use bytes::Bytes;
 
-use crate::model::{Class, Condition, Denial, HashSlot, Key, Kind, Slot, Timestamp, Touch, Version};
+use crate::model::{
+    Class, Condition, Denial, Edit, Elements, HashSlot, Key, Kind, Slot, Timestamp, Touch, Version,
+    shift_deadlines,
+};
 use crate::store::collection::Collection;
 use crate::store::hash::{value_hash, words};
 use crate::store::keyspace::Record;
@@ -26,6 +29,8 @@ pub(crate) enum Fault {
     NoSpareMemory,
     /// The store cannot free enough space for it.
     OutOfMemory,
+    /// The container of a node has no memory for it, whatever the limit of the store is.
+    ContainerFull,
     /// It has to open a round.
     Deferred,
     /// The shard does not serve this hash slot now; for `None`, not the hash slots that the unit expects.
@@ -53,6 +58,20 @@ pub(crate) enum Value {
 pub(crate) struct Entry {
     pub(crate) value: Value,
     pub(crate) deadline: Option<Timestamp>,
+}
+
+impl Entry {
+    /// The same entry with its deadlines, and those of its fields, for another clock.
+    pub(crate) fn shifted(mut self, shift: impl Fn(Timestamp) -> Timestamp) -> Entry {
+        self.deadline = self.deadline.map(&shift);
+        if let Value::Collection(hash) = &mut self.value
+            && hash.has_deadlines()
+        {
+            let deadlines = Elements::from_pairs(hash.deadline_pairs());
+            hash.apply(&Edit::Expire(shift_deadlines(&deadlines, |deadline| shift(deadline).0)));
+        }
+        self
+    }
 }
 
 /// An entry as the store holds it. Its deadline may have passed.

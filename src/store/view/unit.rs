@@ -34,8 +34,10 @@ impl View<'_> {
         // A write takes its key out of the evictable ones, which must not stop a pop in a store that is above its limit.
         let shrinks =
             drains && bytes < before && self.space.has_reserve && self.space.eviction != Eviction::NoEviction;
-        let fits = has_memory
-            && (shrinks || self.space.fits(self.mark.kept, drains))
+        if !has_memory {
+            return Err(self.unless_deferred(Fault::ContainerFull));
+        }
+        let fits = (shrinks || self.space.fits(self.mark.kept, drains))
             && (drains || bytes <= before || self.fits_below_ceiling());
         if fits { Ok(()) } else { Err(self.unless_deferred(Fault::OutOfMemory)) }
     }

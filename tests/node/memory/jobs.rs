@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use super::probe::{MIB, PATIENT, limited, resize, start_limited, write_group};
+use super::probe::{MIB, PATIENT, limited, resize, start_limited, throttle, write_group};
 use crate::harness::cluster::{Cluster, cluster, leader_of, one_history, settled};
 use crate::harness::link::Link;
 use crate::harness::{Node, eventually};
@@ -111,6 +111,45 @@ fn another_process_evicts_no_job() {
     eventually("the pages are gone", || (class(&node, "normal").0 == 0).then_some(()));
     assert!(add_jobs(&mut link, 40..41).unwrap_err().starts_with("-OOM"));
     assert_eq!(class(&node, "last"), (40 * JOBS_PER_MIB, 0));
+}
+
+/// Goal: a limit that only throttles takes the pages, and no job. The limit that kills still does.
+#[test]
+fn a_soft_limit_evicts_no_job() {
+    let Some((_directory, mut node, mut link)) = start_limited(1 << 30, SETTINGS) else { return };
+    add_jobs(&mut link, 0..80).unwrap();
+    link.set_pages(0..64 * 5).unwrap();
+    throttle(&mut node, 48 * MIB);
+    node.wait_for(SHORT_MEMBER);
+    eventually("the pages are gone", || (class(&node, "normal").0 == 0).then_some(()));
+    assert!(add_jobs(&mut link, 80..81).unwrap_err().starts_with("-OOM"));
+    assert_eq!(class(&node, "last"), (80 * JOBS_PER_MIB, 0));
+    write_group(&node, ["memory.max", "memory.limit_in_bytes"], &CONTAINER_BYTES.to_string());
+    eventually("jobs go", || (class(&node, "last").1 > 0).then_some(()));
+}
+
+/// Goal: other processes stop writes only near the limit that kills. The error and the log then name them.
+#[test]
+fn other_processes_reject_writes_only_before_a_kill() {
+    let Some((_directory, mut node, mut link)) = start_limited(16 << 30, SETTINGS) else { return };
+    let use_up = |node: &Node, bytes| {
+        write_group(node, ["memory.stat"; 2], &format!("anon {bytes}\ntotal_rss {bytes}\n"))
+    };
+    use_up(&node, 8_100 * MIB);
+    throttle(&mut node, 8 << 30);
+    // The next change shows that the node has taken samples with the first one.
+    throttle(&mut node, 7 << 30);
+    link.check(&[("SET a 1", "OK")]);
+    use_up(&node, 16_300 * MIB);
+    let warning = node.wait_for(
+        "other processes fill the control group, so this node rejects writes of values before the kernel kills: raise the limit of the group, or move the node out of it",
+    );
+    assert!(warning["group"].as_str().unwrap().starts_with("/sys/fs/cgroup"), "{warning}");
+    assert!(warning["other_bytes"].as_u64() > Some(16_000 << 20), "{warning}");
+    for command in ["SET b 1", "RPUSH queue 1"] {
+        let reply = link.call(command);
+        assert!(reply.starts_with("-OOM command not allowed") && reply.contains("container"), "{reply}");
+    }
 }
 
 /// Goal: for one small voter the cluster rejects growth, names the member and lets workers go on, whoever leads. Jobs go

@@ -77,9 +77,19 @@ pub(super) fn write_group(node: &Node, [two, one]: [&str; 2], text: &str) {
     }
 }
 
+/// Gives a [`limited`] node a limit that only throttles, and waits until it has noticed.
+pub(super) fn throttle(node: &mut Node, bytes: usize) {
+    write_group(node, ["memory.high"; 2], &bytes.to_string());
+    wait_for_limit(node, bytes);
+}
+
 /// Changes the limit of a [`limited`] node, and waits until it has noticed.
 pub(super) fn resize(node: &mut Node, bytes: usize) {
     write_group(node, ["memory.max", "memory.limit_in_bytes"], &bytes.to_string());
+    wait_for_limit(node, bytes);
+}
+
+fn wait_for_limit(node: &mut Node, bytes: usize) {
     eventually("the node sees the limit", || {
         node.said().contains(&format!("\"limit_bytes\":{bytes},\"old_bytes")).then_some(())
     });
