@@ -5,12 +5,14 @@ use std::fs;
 use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::path::Path;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use crate::failover::HASTENED;
 use crate::harness::cluster::{
     Cluster, await_ready, cluster, id, leader_of, members, removed, serves, settled,
 };
+use crate::harness::http::Connection;
+use crate::harness::ports::free_port;
 use crate::harness::{Node, eventually};
 
 fn copy(from: &Path, to: &Path) {
@@ -60,9 +62,26 @@ fn a_replacement_is_ready_once_it_votes() {
     let wiped = (leader_of(&nodes) + 1) % 3;
     let old = id(&nodes[wiped]);
     serves(&nodes, "before");
+    // The catch-up takes a while, and has fewer entries than a ready node may lack.
+    for number in 0..200 {
+        assert!(nodes[0].put(&format!("/v1/kv/page-{number}"), &vec![b'p'; 256 << 10]).status < 300);
+    }
     nodes.remove(wiped).kill();
     fs::remove_dir_all(places.path(wiped)).unwrap();
-    let back = places.start(wiped);
+    let http = free_port();
+    let starting = places.try_begin(wiped, &[("http.listen", &http.to_string())]);
+    eventually("it listens", || TcpStream::connect(http).ok());
+    let mut probe = Connection::open(http);
+    let deadline = Instant::now() + Duration::from_secs(120);
+    loop {
+        let response = probe.send("GET", "/readyz", &[], b"");
+        assert_eq!(response.status, 503, "it is ready during its catch-up");
+        if String::from_utf8_lossy(&response.body).contains("does not vote") {
+            break;
+        }
+        assert!(Instant::now() < deadline, "{response:?}");
+    }
+    let back = starting.join().unwrap().unwrap();
     eventually("it has the data", || (back.get("/v1/kv/before-0").status == 200).then_some(()));
     let problem = back.get("/readyz").problem(503, "unavailable");
     assert!(problem["detail"].as_str().unwrap().contains("does not vote"), "{problem}");
@@ -73,6 +92,79 @@ fn a_replacement_is_ready_once_it_votes() {
     });
     settled(&nodes[0], 3, 3);
     await_ready(&back);
+}
+
+/// Goal: no lost member stays beside its namesake, whichever of the two is a learner.
+#[test]
+fn an_emptied_node_replaces_its_namesake_in_any_role() {
+    let places = Cluster::of(2, 1).with("cluster.replace_after_s", "2");
+    let leader = places.start(0);
+    // Of two members that may vote, one does.
+    let mut last = None;
+    for role in ["learner", "learner", "voter", "learner"] {
+        let node = places.try_begin(1, &[("cluster.role", role)]).join().unwrap().unwrap();
+        assert_ne!(last.replace(id(&node)), Some(id(&node)));
+        let expected = [id(&leader), id(&node)];
+        eventually("it alone has its name", || {
+            members(&leader).iter().map(|member| member.0).eq(expected).then_some(())
+        });
+        await_ready(&node);
+        node.kill();
+        fs::remove_dir_all(places.path(1)).unwrap();
+    }
+}
+
+/// Goal: a read replica that takes the name of a lost voter removes it.
+#[test]
+fn a_learner_replaces_the_voter_of_its_name() {
+    let places = Cluster::of(3, 3).with("cluster.replace_after_s", "2");
+    let mut nodes = places.start_all();
+    settled(&nodes[0], 3, 3);
+    let wiped = (leader_of(&nodes) + 1) % 3;
+    let old = id(&nodes[wiped]);
+    nodes.remove(wiped).kill();
+    fs::remove_dir_all(places.path(wiped)).unwrap();
+    let seeds = places.peers[(wiped + 1) % 3].to_string();
+    let back = places
+        .try_begin(wiped, &[("cluster.role", "learner"), ("cluster.seeds", &seeds)])
+        .join()
+        .unwrap()
+        .unwrap();
+    await_ready(&back);
+    eventually("the voter is gone", || members(&nodes[0]).iter().all(|member| member.0 != old).then_some(()));
+}
+
+/// Goal: a member takes a snapshot of its leader beyond its log, as after a kill right behind the transfer. It exits if an
+/// archive has taken its log back below later files, and leaves those alone.
+#[test]
+fn a_member_never_cuts_its_log_back() {
+    let places = Cluster::of(3, 3);
+    let mut nodes = places.start_all();
+    settled(&nodes[0], 3, 3);
+    serves(&nodes, "before");
+    let leader = leader_of(&nodes);
+    let away = (leader + 1) % 3;
+    nodes.remove(away).kill();
+    serves(&nodes, "after");
+    let take_snapshot = |node: &Node| assert!(node.client(&["snapshot", "take"]).status.success());
+    nodes.iter().for_each(take_snapshot);
+    copy(&places.path(leader).join("snapshots"), &places.path(away).join("snapshots"));
+    let back = places.start(away);
+    eventually("it has the data", || (back.get("/v1/kv/after-0").status == 200).then_some(()));
+
+    back.terminate();
+    let archive = places.directory_of("archive");
+    copy(&places.path(away), &archive);
+    nodes.push(places.start(away));
+    serves(&nodes, "later");
+    take_snapshot(&nodes[2]);
+    nodes.remove(2).terminate();
+    copy(&archive, &places.path(away));
+    let snapshots = || fs::read_dir(places.path(away).join("snapshots")).unwrap().count();
+    let count = snapshots();
+    let ended = places.try_begin(away, &[]).join().unwrap().err().expect("it does not start");
+    assert!(ended.said.contains("joins as a new member"), "{}", ended.said);
+    assert_eq!(snapshots(), count);
 }
 
 /// Goal: of two processes with the same identity, the members ignore the second.

@@ -152,11 +152,7 @@ impl Members {
         let _turn = self.change_lock.lock().await;
         let effective = self.effective().await?;
         self.check_removal(&effective, node, deadline).await?;
-        let change = match effective.voter_ids().any(|voter| voter == node) {
-            true => ChangeMembers::RemoveVoters(BTreeSet::from([node])),
-            false => ChangeMembers::RemoveNodes(BTreeSet::from([node])),
-        };
-        self.change(change, false).await?;
+        self.remove_member(&effective, node).await?;
         tracing::info!(node, "a member was removed");
         Ok(node)
     }

@@ -1,16 +1,14 @@
 //! [`Members`]: the membership of the cluster, and the changes that the leader makes to it by itself.
 //!
 //! Only the leader changes the membership, one change at a time. The id of a member is the index of a log
-//! entry that was written for it, so no id is ever used twice. A new member is a learner. Once it has caught
-//! up, it becomes a voter, as long as the setting `voters` wants more, or so that the number of voters is
-//! odd. A new member with the name of a long silent voter takes its place. [`admin`](super::admin) has the
-//! changes that operators ask for, [`addresses`](super::addresses) those of members that move.
+//! entry that was written for it, so no id is ever used twice. [`roles`](super::roles) decides who votes.
+//! [`admin`](super::admin) has the changes that operators ask for, [`addresses`](super::addresses) those of
+//! members that move.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
-use openraft::async_runtime::WatchReceiver;
 use openraft::error::{ClientWriteError, RaftError};
 use openraft::{ChangeMembers, RaftMetrics};
 use parking_lot::Mutex;
@@ -90,6 +88,8 @@ pub(crate) struct Members {
     pub(crate) sync_latency: SyncLatency,
     /// Whether this node has started beside files of Redis that it has neither written nor loaded.
     pub(crate) has_foreign_files: AtomicBool,
+    /// The wall clock of this node minus cluster time, as last measured.
+    pub(crate) clock_offset_ms: AtomicI64,
     /// Free bytes of this node's disk, as last measured.
     pub(crate) free_disk_bytes: Mutex<Option<u64>>,
     /// The address for Redis clients that each member has announced, this node included.
@@ -120,6 +120,7 @@ impl Members {
             stopping: StopRequest::default(),
             absent: StopGrants::default(),
             sync_latency: SyncLatency::default(),
+            clock_offset_ms: AtomicI64::default(),
             has_foreign_files: AtomicBool::new(false),
             free_disk_bytes: Mutex::default(),
             redis_addresses: Mutex::default(),
@@ -360,65 +361,7 @@ impl Members {
             let advertise = self.config.advertise.as_str().into();
             return self.set(own, Member { advertise, ..member.clone() }).await;
         }
-        let metrics = self.raft.metrics().borrow_watched().clone();
-        let voters: BTreeSet<u64> = effective.voter_ids().collect();
-        let newcomers: Vec<(u64, &Member)> = effective
-            .nodes()
-            .filter(|(id, member)| !voters.contains(id) && !member.learner)
-            .filter(|(id, _)| self.is_present(**id) && self.has_caught_up(&metrics, **id))
-            .map(|(id, member)| (*id, member))
-            .collect();
-        let is_named = |id: u64, name: &str| effective.get_node(&id).is_some_and(|m| *m.advertise == *name);
-        for (node, member) in &newcomers {
-            let replaced = voters.iter().copied().find(|voter| {
-                is_named(*voter, &member.advertise) && self.silent_for(*voter) >= self.config.replace_after
-            });
-            if let Some(old) = replaced {
-                let voters = voters.iter().copied().filter(|id| *id != old).chain([*node]).collect();
-                self.change(ChangeMembers::ReplaceAllVoters(voters), false).await?;
-                tracing::info!(
-                    old,
-                    new = node,
-                    name = &*member.advertise,
-                    "an unresponsive member was replaced"
-                );
-                return Ok(());
-            }
-        }
-        // A member that waits to replace a voter of its name does not become an additional voter.
-        let is_double = |name: &str| voters.iter().any(|id| is_named(*id, name));
-        let fresh: BTreeSet<u64> =
-            newcomers.iter().filter(|(_, m)| !is_double(&m.advertise)).map(|(id, _)| *id).collect();
-        self.balance(&voters, fresh).await
-    }
-
-    /// Adapts the number of voters to the wanted one.
-    async fn balance(&self, voters: &BTreeSet<u64>, fresh: BTreeSet<u64>) -> Result<(), ClusterError> {
-        let setting = usize::try_from(self.replica.read().settings().voters).unwrap_or(usize::MAX);
-        let possible = voters.len() + fresh.len();
-        let largest_odd = possible.div_ceil(2) * 2 - 1;
-        if setting > 0 && voters.len() > setting {
-            // Demote the voter that is missed least: a silent one, or else the youngest. Never the leader
-            // itself.
-            let others = voters.iter().copied().filter(|id| *id != self.leader.node);
-            let Some(demoted) = others.max_by_key(|id| (!self.is_present(*id), *id)) else { return Ok(()) };
-            self.change(ChangeMembers::RemoveVoters(BTreeSet::from([demoted])), true).await?;
-            tracing::info!(
-                demoted,
-                voters = setting,
-                "a voter became a learner: there are more voters than the `voters` setting allows"
-            );
-            return Ok(());
-        }
-        let wanted = if setting > 0 { setting.min(largest_odd.max(voters.len())) } else { largest_odd };
-        let count = wanted.saturating_sub(voters.len()).min(fresh.len());
-        if count == 0 {
-            return Ok(());
-        }
-        let promoted: BTreeSet<u64> = fresh.into_iter().take(count).collect();
-        self.change(ChangeMembers::AddVoterIds(promoted.clone()), true).await?;
-        tracing::info!(?promoted, "members became voters");
-        Ok(())
+        self.assign_roles(&effective).await
     }
 
     /// Whether a member answers the heartbeats of this node. A young answer to an earlier lead counts too.
@@ -457,7 +400,7 @@ impl Members {
     }
 
     /// The time since a member last gave a sign of life, counted from the start of this lead at the earliest.
-    fn silent_for(&self, node: u64) -> Duration {
+    pub(super) fn silent_for(&self, node: u64) -> Duration {
         self.since_this_leads(self.leader.roster.last_heard(node))
     }
 

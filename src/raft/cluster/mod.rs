@@ -13,6 +13,7 @@ mod notices;
 pub(crate) mod overview;
 
 mod redis_addresses;
+mod roles;
 mod stats;
 mod stop_grants;
 mod sync_latency;

@@ -53,6 +53,8 @@ impl Node {
                 && !self.group.leader.is_blocked()
                 && has_data
                 && !is_stuck
+                // The entry that admits a node may be the last that it gets. Only then does it know its namesake.
+                && self.group.leader.membership().get_node(&self.host.identity.node).is_some()
                 && !self.awaits_replacement()
                 && self.group.replica.applied_index() + READY_MAX_LAG_ENTRIES
                     >= self.group.hard_state.committed()
@@ -74,9 +76,8 @@ impl Node {
         let membership = self.group.leader.membership();
         let own = self.group.leader.node;
         let is_namesake = |id| membership.get_node(&id).is_some_and(|voter| *voter.advertise == *self.name());
-        membership.get_node(&own).is_some_and(|member| !member.learner)
-            && membership.voter_ids().all(|id| id != own)
-            && membership.voter_ids().any(is_namesake)
+        membership.get_joint_config().iter().any(|voters| !voters.contains(&own))
+            && membership.voter_ids().any(|id| id != own && is_namesake(id))
     }
 
     /// Whether the cluster has no other voter.
