@@ -15,6 +15,7 @@
 //! if the deadline passes.
 
 mod check;
+mod due_flags;
 mod error;
 mod first_admin;
 mod listeners;

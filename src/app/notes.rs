@@ -1,12 +1,9 @@
 //! The notes of the last run: the flags that the node has applied, and the limit of its store.
-//!
-//! The members of a cluster share their settings, but each has its own flags. A member therefore applies only the flags
-//! that have changed since its last start. Otherwise any restart would undo the change of an admin.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::due_flags::{Record, is_due, record};
 use super::open::Opened;
 use super::retry::settle;
 use super::setup::Setup;
@@ -19,9 +16,6 @@ use crate::service::Kv;
 
 /// How often the limit of the store is compared with its note.
 const LIMIT_INTERVAL: Duration = Duration::from_secs(1);
-
-/// Values by the labels of their settings.
-type Record = BTreeMap<String, String>;
 
 /// The cluster settings in the flags and directives of `redis-server`.
 pub(super) struct Flags {
@@ -49,9 +43,7 @@ impl Flags {
             None => record(all.iter()),
         };
         applied.retain(|label, _| all.iter().any(|(setting, _)| setting.label() == label));
-        let has_changed = |(setting, value): &Assignment| {
-            setup.is_single_redis() || applied.get(setting.label()) != Some(&value.to_string())
-        };
+        let has_changed = |flag: &Assignment| is_due(setup, &applied, flag);
         // A change of `redeliver-pops` clears the prefixes.
         let clears_prefixes =
             all.iter().any(|flag| matches!(flag.0.storage, Storage::Redelivery) && has_changed(flag));
@@ -118,10 +110,6 @@ fn begin_record(opened: &Opened, all: &[Assignment], notes: &Notes) -> Record {
     // `Flags::save` reports a directory that takes no note.
     _ = notes.save_flags(first.clone());
     first
-}
-
-fn record<'a>(flags: impl Iterator<Item = &'a Assignment>) -> Record {
-    flags.map(|(setting, value)| (setting.label().to_owned(), value.to_string())).collect()
 }
 
 /// Notes each change of the store's limit, because the next start sizes its threads before it has a store.

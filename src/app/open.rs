@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
+use super::due_flags::due_limits;
 use super::error::Error;
 use super::first_admin::FirstAdmin;
 use super::redis::{Process, TemporaryDir};
@@ -91,7 +92,6 @@ fn start(setup @ Setup { config, extras, .. }: &Setup, server: &RedisServer) -> 
     let restore_from = config.restore_from.as_ref().map(|restore| restore.file.clone());
     Start {
         folder: Folder::new(Arc::new(Real), server, &config.data_dir),
-        wal: config.wal,
         role,
         choice: server.start_from,
         is_first: is_first_start(setup),
@@ -101,6 +101,7 @@ fn start(setup @ Setup { config, extras, .. }: &Setup, server: &RedisServer) -> 
         level: config.max_level.max(Level::CEILING),
         registry: extras.raft.registry.clone(),
         is_cluster_mode: config.resp.cluster_mode,
+        due_limits: due_limits(setup, &server.assignments),
     }
 }
 

@@ -11,8 +11,8 @@ use super::lua;
 use super::protocol::{Failure, Output, Protocol, Requests, error_code};
 use super::table::find;
 use crate::model::{
-    Command, Condition, Database, Expiry, Key, Level, Mutation, Operation, Principal, RegistryChange, Round,
-    Settings, SettingsChange, Slot, Timestamp, Transaction,
+    Command, Condition, Database, Eviction, Expiry, Key, Level, Mutation, Operation, Principal,
+    RegistryChange, Round, Settings, SettingsChange, Slot, Timestamp, Transaction,
 };
 use crate::store::{Effects, Entry, Prebuilt, Store};
 
@@ -36,6 +36,8 @@ pub(crate) enum Effect {
 pub(crate) struct Offline {
     store: Store,
     effects: Effects,
+    /// Of a store that was emptied: the change that restores its limits.
+    limits: Option<SettingsChange>,
 }
 
 impl Default for Offline {
@@ -57,25 +59,40 @@ impl Offline {
         for command in [Command::Initialize { hash_seed: 1, settings }, Command::Raise(level)] {
             store.transact(&Transaction::single(command), &[], &mut effects);
         }
-        Offline { store, effects }
+        Offline { store, effects, limits: None }
     }
 
-    /// Removes the keys, the libraries and the limits of a store. All else stays, and so does its time.
-    pub(crate) fn emptied(store: Store) -> Result<Offline, String> {
-        let mut offline = Offline { store, effects: Effects::default() };
-        let unlimited = SettingsChange {
-            max_bytes: Some(0),
-            max_keys: Some(0),
-            max_value_bytes: Some(offline.store.level().max_value_bytes()),
+    /// Removes the keys and the libraries of a store, and lifts its limits until [`Offline::into_store`]. All else stays, and
+    /// so does its time. The flags that are `due` come too late to keep an old limit from evicting, so they act then too.
+    pub(crate) fn emptied(store: Store, due: SettingsChange) -> Result<Offline, String> {
+        let limits = |max_bytes, max_keys, max_value_bytes| SettingsChange {
+            max_bytes: Some(max_bytes),
+            max_keys: Some(max_keys),
+            max_value_bytes: Some(max_value_bytes),
             ..SettingsChange::default()
         };
-        let transaction =
-            Transaction { principal: Principal::Node, ..Transaction::single(Command::Configure(unlimited)) };
-        offline.store.transact(&transaction, &[], &mut offline.effects);
+        let Settings { max_bytes, max_keys, max_value_bytes, .. } = store.settings();
+        let earlier = SettingsChange {
+            eviction: due.eviction.filter(|eviction| *eviction == Eviction::NoEviction),
+            ..limits(due.max_bytes.unwrap_or(max_bytes), max_keys, max_value_bytes)
+        };
+        let mut offline = Offline { store, effects: Effects::default(), limits: Some(earlier) };
+        offline.configure(limits(0, 0, offline.store.level().max_value_bytes()));
         offline.run_as_leader(&[b"FLUSHALL".to_vec()])?;
         offline.run_as_leader(&[b"FUNCTION".to_vec(), b"FLUSH".to_vec()])?;
         // The effects hold the memory of the old keys.
-        Ok(Offline { store: offline.store, effects: Effects::default() })
+        Ok(Offline { effects: Effects::default(), ..offline })
+    }
+
+    /// Whether it has no earlier settings to keep.
+    pub(crate) fn is_new(&self) -> bool {
+        self.limits.is_none()
+    }
+
+    fn configure(&mut self, change: SettingsChange) {
+        let transaction =
+            Transaction { principal: Principal::Node, ..Transaction::single(Command::Configure(change)) };
+        self.store.transact(&transaction, &[], &mut self.effects);
     }
 
     /// Runs a command that is no script. A failed one changes nothing. TTLs and stream IDs count from `present`.
@@ -126,6 +143,9 @@ impl Offline {
 
     pub(crate) fn into_store(mut self, present: Timestamp) -> Store {
         self.store.open_entry(present, &[], &mut self.effects);
+        if let Some(limits) = self.limits.take() {
+            self.configure(limits);
+        }
         self.store
     }
 

@@ -9,9 +9,11 @@ use super::options::Options;
 use super::reader::Reader;
 use super::report::Report;
 use super::server::layout::Layout;
+use super::server::store::Store;
 use super::server::{connect, sources};
 use crate::bucket::Location;
 use crate::disk::{Disk, Real};
+use crate::raft::snapshot;
 use crate::rdb::Origin;
 
 pub(crate) fn from_file(options: &Options) -> Result<Report, Error> {
@@ -26,7 +28,12 @@ pub(crate) fn from_file(options: &Options) -> Result<Report, Error> {
     let layout = Layout::read(&mut target)?;
     let mut warnings = Vec::new();
     let mut origin = Origin::default();
-    let mut report = Loader::new(&mut target, &layout, options)?.run(|visit| {
+    let has_same_time = !target.offset.is_zero() && !is_piped && is_backup_of(path, &mut target)?;
+    let mut loader = Loader::new(&mut target, &layout, options)?;
+    if has_same_time {
+        loader.keep_deadlines();
+    }
+    let mut report = loader.run(|visit| {
         reader.read(&mut warnings, &mut |item| {
             origin.note(&item);
             visit(item)
@@ -40,4 +47,9 @@ pub(crate) fn from_file(options: &Options) -> Result<Report, Error> {
     }
     report.warnings.append(&mut warnings);
     Ok(report)
+}
+
+fn is_backup_of(path: &Path, target: &mut Store) -> Result<bool, Error> {
+    let Ok(header) = snapshot::header(&Real, path) else { return Ok(false) };
+    Ok(target.info("server")?.text("run_id").starts_with(&format!("{:032x}", header.meta.cluster)))
 }

@@ -16,7 +16,7 @@ use super::server::value::{TEXT_END, stable_hash};
 use super::server::write::{self, CONFLICT};
 use crate::client::{Cmd, ErrorKind, Value, cmd};
 use crate::commands::glob;
-use crate::model::{Database, Kind};
+use crate::model::{ClockOffset, Database, Kind};
 use crate::rdb::{self, Head, Item, Piece, Visit, payload};
 use crate::store;
 
@@ -54,7 +54,10 @@ pub(super) struct Loader<'a> {
     /// The latest turn of a key so far.
     turn: Turn,
     evicted: u64,
+    /// The time of the target.
     now_ms: u64,
+    /// Takes the deadlines of the source to that time.
+    offset: ClockOffset,
     /// The number of keys that the target must have, by the minute of their deadline.
     expected: BTreeMap<u64, u64>,
     /// The number of these keys that may end with their last field.
@@ -69,6 +72,8 @@ impl<'a> Loader<'a> {
     ) -> Result<Loader<'a>, Error> {
         let evicted = target.info("stats")?.number("evicted_keys");
         Ok(Loader {
+            now_ms: target.deadline_ms(now_ms()),
+            offset: target.offset,
             target,
             layout,
             options,
@@ -79,10 +84,14 @@ impl<'a> Loader<'a> {
             large: None,
             turn: Turn::Data,
             evicted,
-            now_ms: now_ms(),
             expected: BTreeMap::new(),
             expiring_hashes: 0,
         })
+    }
+
+    /// For a source whose deadlines are in the time of the target already.
+    pub(super) fn keep_deadlines(&mut self) {
+        self.offset = ClockOffset::default();
     }
 
     /// Writes all items that `read` yields. A failure of the target takes precedence over its result.
@@ -92,7 +101,7 @@ impl<'a> Loader<'a> {
     ) -> Result<Report, Error> {
         let mut stop = None;
         let result = read(&mut |item| {
-            self.take(item).map_err(|failure| {
+            item.in_cluster_time(self.offset, |item| self.take(item)).map_err(|failure| {
                 stop = Some(failure);
                 rdb::Error::Stopped
             })
@@ -212,7 +221,7 @@ impl<'a> Loader<'a> {
             };
             self.settle(&small.head, outcome)?;
         }
-        self.now_ms = now_ms();
+        self.now_ms = self.target.deadline_ms(now_ms());
         self.target.check_evictions(self.evicted)
     }
 
@@ -323,7 +332,8 @@ impl<'a> Loader<'a> {
     /// INFO shows the evictions of one shard, so this counts the keys of all.
     fn check_count(&mut self) -> Result<(), Error> {
         let present = self.target.count_keys()?;
-        let expected: u64 = self.expected.range(now_ms() / 60_000 + 2..).map(|(_, keys)| keys).sum();
+        let expected: u64 =
+            self.expected.range(self.target.deadline_ms(now_ms()) / 60_000 + 2..).map(|(_, keys)| keys).sum();
         if present + self.expiring_hashes < expected {
             return Err(Error::Rejected(EVICTED.to_owned()));
         }

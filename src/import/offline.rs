@@ -9,7 +9,7 @@ use super::server::store::now_ms;
 use super::server::write::no_database;
 use crate::commands::offline::{Offline, library_name};
 use crate::disk::Disk;
-use crate::model::{Database, RegistryChange, Timestamp};
+use crate::model::{ClockOffset, Database, RegistryChange, Timestamp};
 use crate::rdb::{Head, Item, Origin};
 use crate::store::Store;
 
@@ -39,15 +39,16 @@ pub(crate) fn into_store(
     disk: &dyn Disk,
     path: &Path,
     mut store: Offline,
+    offset: ClockOffset,
     unsupported: Unsupported,
 ) -> Result<Store, Error> {
-    let now = Timestamp(now_ms());
+    let now = offset.to_cluster(Timestamp(now_ms()));
     let mut warnings = Vec::new();
     let mut failures = Failures::default();
     let mut origin = Origin::default();
     let replay =
         Reader::open(disk, path, |_, _| Box::new(|_, _| {}))?.read_or_replay(&mut warnings, &mut |item| {
-            match item {
+            item.in_cluster_time(offset, |item| match item {
                 Item::Aux(..) => origin.note(&item),
                 Item::Library(source) => {
                     if let Err(reason) = store.add_library(source) {
@@ -67,10 +68,12 @@ pub(crate) fn into_store(
                         remove_key(&mut store, head, now);
                     }
                 }
-            }
+            });
             Ok(())
         })?;
     for (key, entry) in replay.into_iter().flat_map(Replay::into_entries) {
+        let entry =
+            if offset.is_zero() { entry } else { entry.shifted(|deadline| offset.to_cluster(deadline)) };
         match store.check_size(&entry) {
             _ if entry.deadline.is_some_and(|deadline| deadline <= now) => {}
             Ok(()) => store.insert(&key, entry),
@@ -84,7 +87,9 @@ pub(crate) fn into_store(
             }
         }
     }
-    store.register(origin.announces_cluster.map(RegistryChange::announce_cluster).as_slice());
+    if store.is_new() {
+        store.register(origin.announces_cluster.map(RegistryChange::announce_cluster).as_slice());
+    }
     warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
     match unsupported {
         _ if failures.count == 0 => {}

@@ -13,8 +13,8 @@ use super::server::value::{Detail, Entry, Kind, Words, hash, stable_text_hash};
 use super::server::write::CONFLICT;
 use super::server::{stream, write};
 use crate::client::{Cmd, ErrorKind, Value, cmd};
-use crate::model::Database;
 use crate::model::limits::MAX_VALUE_BYTES;
+use crate::model::{Database, Timestamp};
 
 /// Deadlines this close to the present, or to a deadline that is computed from a TTL, count as the same time.
 const CLOCK_TOLERANCE_MS: u64 = 2_000;
@@ -149,10 +149,11 @@ impl Passes {
             key,
             &format!("{}{}:{}", self.prefix, self.started_ms, self.copies),
         );
-        let publication = write::publication(&copy, key, source.deadline_ms, self.overwrite);
+        let deadline_ms = source.deadline_ms.map(|wall_ms| self.target.deadline_ms(wall_ms));
+        let publication = write::publication(&copy, key, deadline_ms, self.overwrite);
         let last = match (&source.words, source.kind) {
             (Some(value), Kind::String) => {
-                return Ok(vec![write::set(key, source.deadline_ms, value, self.overwrite)]);
+                return Ok(vec![write::set(key, deadline_ms, value, self.overwrite)]);
             }
             // A single command adds all elements. If it fails, the rename finds no key.
             (Some(words), kind) => {
@@ -175,10 +176,10 @@ impl Passes {
     /// Returns the command that writes the string, or none if the key is gone.
     fn read_long_string(&mut self, key: &[u8], entry: &Entry) -> Result<Vec<Cmd>, KeyError> {
         let mut commands = Vec::new();
+        let deadline_ms = entry.deadline_ms.map(|wall_ms| self.target.deadline_ms(wall_ms));
         self.source.parts(key, entry, |value, _| {
-            commands.extend(
-                (!value.is_empty()).then(|| write::set(key, entry.deadline_ms, &value, self.overwrite)),
-            );
+            commands
+                .extend((!value.is_empty()).then(|| write::set(key, deadline_ms, &value, self.overwrite)));
             Ok(write::check_sizes(&value)?)
         })?;
         Ok(commands)
@@ -186,6 +187,7 @@ impl Passes {
 
     /// Fills `copy`, and checks it: the parts of a value that changes meanwhile may not fit together.
     fn copy_in_parts(&mut self, key: &[u8], entry: &Entry, copy: &[u8]) -> Result<(), KeyError> {
+        let offset = self.target.offset;
         let target = &mut self.target.link;
         if entry.kind == Kind::Stream {
             stream::copy(&mut self.source.link, key, part_elements(entry), target, copy)?;
@@ -200,7 +202,8 @@ impl Passes {
                 let commands = write::additions(copy, entry.kind, &words, PART_BYTES);
                 commands.iter().try_for_each(|command| target.call(command).map(drop))?;
                 let expire = |(field, deadline): (&Vec<u8>, Option<u64>)| {
-                    Some(cmd("HPEXPIREAT").arg(copy).arg(deadline?).arg("FIELDS").arg(1).arg(field).take())
+                    let deadline = offset.to_cluster(Timestamp(deadline?));
+                    Some(cmd("HPEXPIREAT").arg(copy).arg(deadline.0).arg("FIELDS").arg(1).arg(field).take())
                 };
                 write::send(target, words.iter().step_by(2).zip(deadlines).filter_map(expire))
             })?;
@@ -279,7 +282,9 @@ impl Passes {
 
     fn is_equal(&mut self, Pair { key, source, target }: &Pair) -> Result<bool, KeyError> {
         let Some(target) = target else { return Ok(false) };
-        let tolerance_ms = if self.source.has_deadlines { 0 } else { CLOCK_TOLERANCE_MS };
+        let is_exact =
+            self.source.has_deadlines && self.source.offset.is_zero() && self.target.offset.is_zero();
+        let tolerance_ms = if is_exact { 0 } else { CLOCK_TOLERANCE_MS };
         let has_same_deadline = match (source.deadline_ms, target.deadline_ms) {
             (Some(one), Some(other)) => one.abs_diff(other) <= tolerance_ms,
             (one, other) => one == other,

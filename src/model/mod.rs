@@ -10,6 +10,7 @@
 
 mod account;
 mod classes;
+mod clock_offset;
 pub(crate) mod code;
 pub mod codec;
 mod command;
@@ -46,6 +47,7 @@ pub use account::{
 };
 pub(crate) use account::{AllKeys, Channels, Restrictions};
 pub(crate) use classes::{Ceiling, Class, EvictionRules, RuleTarget, Victims};
+pub(crate) use clock_offset::ClockOffset;
 pub use codec::AccountRecord;
 pub use command::{Check, Command, Condition, Expiry, Mode, Transaction, TransactionTooLarge};
 pub(crate) use database::{Database, InvalidDatabase, Kind, Swap};

@@ -30,6 +30,10 @@ pub(crate) const MAX_SLEW_PPM: i64 = 500;
 /// The slowest clock that is allowed for, in percent of the rate of another node's.
 pub(crate) const MIN_CLOCK_RATE_PERCENT: u32 = 70;
 
+/// The way out of a cluster time that is far from the wall clock.
+pub(crate) const CLOCK_ADVICE: &str = "If that clock is right, EXPIREAT is off by as much: `kvorum export` the keys, and \
+     `kvorum import` them into a new cluster (runbook KvorumClockOffset)";
+
 /// Steering aims to close the offset to the wall clocks in this time, within [`MAX_SLEW_PPM`].
 const SLEW_HORIZON: Duration = Duration::from_secs(10);
 

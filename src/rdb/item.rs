@@ -5,7 +5,7 @@ use std::io;
 use bytes::Bytes;
 
 use crate::model::limits::MAX_DEADLINE_MS;
-use crate::model::{Edit, Elements, Kind, Timestamp, encode_element};
+use crate::model::{ClockOffset, Edit, Elements, Kind, Timestamp, encode_element, shift_deadlines};
 use crate::store::{Collection, Entry, Value};
 
 /// A piece has about this many bytes, or one element.
@@ -53,6 +53,26 @@ pub(crate) enum Item<'a> {
 }
 
 pub(crate) type Visit<'a> = dyn FnMut(Item<'_>) -> Result<(), Error> + 'a;
+
+impl Item<'_> {
+    /// Passes the item to `visit`, with its deadlines in cluster time.
+    pub(crate) fn in_cluster_time<T>(self, offset: ClockOffset, visit: impl FnOnce(Item<'_>) -> T) -> T {
+        let head =
+            |head: &Head| Head { deadline: head.deadline.map(|at| offset.to_cluster(at)), ..head.clone() };
+        let piece = |piece: Piece| Piece {
+            deadlines: shift_deadlines(&piece.deadlines, |at| offset.to_cluster(at).0),
+            ..piece
+        };
+        match self {
+            _ if offset.is_zero() => visit(self),
+            Item::String(old, string) => visit(Item::String(&head(old), string)),
+            Item::Piece(old, elements) => visit(Item::Piece(&head(old), piece(elements))),
+            Item::Last(old, elements) => visit(Item::Last(&head(old), piece(elements))),
+            Item::Skipped(old, reason) => visit(Item::Skipped(&head(old), reason)),
+            Item::Library(_) | Item::Aux(..) => visit(self),
+        }
+    }
+}
 
 impl Piece {
     pub(crate) fn add_to(self, collection: &mut Collection) {

@@ -90,7 +90,7 @@ fn malformed_libraries_are_rejected() {
 fn pieces(values: impl IntoIterator<Item = Value>) -> Vec<Vec<u8>> {
     let (sender, pieces) = std::sync::mpsc::channel();
     let mut write = |piece: &[u8]| sender.send(piece.to_vec());
-    let mut writer = Writer::new(Dialect::Common, &mut write);
+    let mut writer = Writer::new(Dialect::Common, Default::default(), &mut write);
     for value in values {
         writer.entry(Database::DEFAULT, b"key", &Entry { value, deadline: None }).unwrap();
     }

@@ -7,7 +7,7 @@ use super::dialect::Dialect;
 use super::encode::{put_string, put_value, type_of};
 use super::origin::{ANNOUNCE_FIELD, announcement};
 use super::packed::has_two_forms;
-use crate::model::{Database, Kind};
+use crate::model::{ClockOffset, Database, Kind};
 use crate::store::{Entry, Stream};
 
 /// A piece ends with the element that takes it to this size.
@@ -18,6 +18,7 @@ type Write<'a, E> = &'a mut dyn FnMut(&[u8]) -> Result<(), E>;
 /// Passes a file to a function, piece by piece. A collection spans as many pieces as it needs.
 pub(crate) struct Writer<'a, E> {
     dialect: Dialect,
+    offset: ClockOffset,
     out: Vec<u8>,
     sink: Sink<'a, E>,
     database: Option<Database>,
@@ -29,9 +30,10 @@ struct Sink<'a, E> {
 }
 
 impl<'a, E> Writer<'a, E> {
-    pub(crate) fn new(dialect: Dialect, write: Write<'a, E>) -> Writer<'a, E> {
+    /// The entries have deadlines in cluster time, and the file gets those of the wall clock.
+    pub(crate) fn new(dialect: Dialect, offset: ClockOffset, write: Write<'a, E>) -> Writer<'a, E> {
         let sink = Sink { write, checksum: CHECKSUM.digest() };
-        Writer { dialect, out: dialect.header().into_bytes(), sink, database: None }
+        Writer { dialect, offset, out: dialect.header().into_bytes(), sink, database: None }
     }
 
     /// Records the setting `announce-cluster`.
@@ -50,6 +52,9 @@ impl<'a, E> Writer<'a, E> {
 
     /// Adds a key.
     pub(crate) fn entry(&mut self, database: Database, key: &[u8], entry: &Entry) -> Result<(), E> {
+        let offset = self.offset;
+        let shifted = (!offset.is_zero()).then(|| entry.clone().shifted(|deadline| offset.to_wall(deadline)));
+        let entry = shifted.as_ref().unwrap_or(entry);
         let out = &mut self.out;
         if self.database.replace(database) != Some(database) {
             out.extend([SELECT, database.number()]);

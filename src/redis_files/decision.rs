@@ -17,10 +17,13 @@ pub(super) struct Facts {
 /// The files that Redis would load.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Files {
-    /// They are missing, empty or unreadable.
+    /// They are missing or empty.
     Absent,
-    /// They are those of the latest save or load, or an earlier start has passed them over.
+    /// They are those of the latest save or load, or an earlier start has rejected them.
     Known,
+    /// Version 0.5 has left them under other flags, and has not recorded whether the user rejected them.
+    PassedOver,
+    Unreadable,
     Foreign,
 }
 
@@ -60,9 +63,9 @@ pub(crate) enum Role {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum FlagChange {
     Same,
-    /// `appendonly` or a file name differs.
+    /// They select other files.
     Changed,
-    /// A file name differs, and the earlier files remain: they may be those of another server.
+    /// They have other names too, and the earlier files remain: they may be those of another server.
     Neighbour,
 }
 
@@ -86,6 +89,7 @@ pub(super) enum Obstacle {
     OtherServer,
     OtherSeeds,
     NoFiles,
+    Unreadable,
     Users,
 }
 
@@ -114,12 +118,13 @@ pub(super) fn decide(Facts { files, store, choice, role, flags, needs_stored_use
         (Some(StartFrom::Files), _) => Load,
 
         (None, Damaged) => Exit(Obstacle::Damage),
-        (None, _) if files != Files::Foreign => Serve,
+        (None, _) if matches!(files, Files::Absent | Files::Known) => Serve,
         (None, Unread) => ReadStore,
-        (None, Unused) => Load,
-        (None, Saved) if flags == FlagChange::Same => Load,
+        (None, _) if files == Files::Unreadable => Exit(Obstacle::Unreadable),
+        (None, Unused) if files == Files::Foreign => Load,
+        (None, Saved) if files == Files::Foreign && flags == FlagChange::Same => Load,
         (None, Newer) => Serve,
-        (None, Saved | Written) => Exit(Obstacle::Doubt),
+        (None, Unused | Saved | Written) => Exit(Obstacle::Doubt),
     }
 }
 
@@ -154,6 +159,10 @@ mod tests {
             (of(Foreign, Saved), [Load, Load, Serve]),
             (of(Foreign, Newer), [Serve, Load, Serve]),
             (of(Foreign, Written), [Exit(Doubt), Load, Serve]),
+            (of(PassedOver, Unused), [Exit(Doubt), Load, Serve]),
+            (of(PassedOver, Saved), [Exit(Doubt), Load, Serve]),
+            (of(Files::Unreadable, Newer), [Exit(Obstacle::Unreadable), Load, Serve]),
+            (of(Files::Unreadable, Member), [Follow; 3]),
             (of(Known, Damaged), [Exit(Damage), Begin, Serve]),
             (of(Foreign, Member), [Follow; 3]),
             (Facts { needs_stored_users: true, ..of(Known, Damaged) }, [Exit(Damage), Exit(Users), Serve]),

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use super::folder::Folder;
 use super::record::{Fingerprint, file_name};
 use crate::disk::{File, SharedDisk, parent};
+use crate::model::ClockOffset;
 use crate::raft::snapshot::{Content, LiveContents};
 use crate::rdb::{Dialect, Writer};
 
@@ -45,6 +46,7 @@ impl Draft {
         &self,
         contents: LiveContents<'_>,
         wanted: Dialect,
+        offset: ClockOffset,
         admit: &dyn Fn(u64) -> io::Result<()>,
     ) -> io::Result<Option<String>> {
         // A backup must be whole, even if the replaced server cannot hold all of it.
@@ -64,7 +66,7 @@ impl Draft {
             length += piece.len() as u64;
             if length / SYNC_BYTES > start / SYNC_BYTES { self.file.sync_data() } else { Ok(()) }
         };
-        let mut writer = Writer::new(dialect, &mut write);
+        let mut writer = Writer::new(dialect, offset, &mut write);
         contents.read(&mut |content| match content {
             Content::AnnounceCluster(is_on) => writer.announce_cluster(is_on),
             Content::Library(source) => writer.library(source),

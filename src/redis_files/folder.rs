@@ -1,6 +1,6 @@
 //! [`Folder`]: finds the files of Redis, and the names for those that are moved aside.
 
-use std::io;
+use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -110,6 +110,14 @@ impl Folder {
             files.extend(Fingerprint::of(&*self.disk, &path)?);
         }
         Ok(files)
+    }
+
+    /// The first file of a set that cannot be read, and the reason.
+    pub(super) fn read_error(&self, head: &Path) -> Option<(PathBuf, io::Error)> {
+        [head.to_owned()].into_iter().chain(self.listed(head)).find_map(|path| {
+            let error = self.read_start(&path).err().filter(|error| error.kind() != ErrorKind::NotFound)?;
+            Some((path, error))
+        })
     }
 
     /// The files beside a manifest that it lists. A damaged one lists none.

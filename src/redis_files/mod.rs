@@ -13,6 +13,7 @@
 //! * The record has a file before that file gets its name. Any other file is moved aside, and never overwritten.
 //! * The log has every write of a file before that file gets its name.
 //! * A start that cannot tell which side is newer exits, and changes neither.
+//! * The deadlines in the files follow the wall clock, also where cluster time does not.
 
 mod decision;
 mod draft;

@@ -66,7 +66,13 @@ impl<'a> Drafts<'a> {
             .chain(&self.listed)
             .map(Draft::fingerprint)
             .collect::<io::Result<_>>()?;
-        let new = FileSet { place: folder.place(self.kind), files, is_own: true, state: Some(state) };
+        let new = FileSet {
+            place: folder.place(self.kind),
+            files,
+            is_own: true,
+            state: Some(state),
+            is_rejected: None,
+        };
         let old = folder.fingerprints(head)?;
         let is_foreign = !old.is_empty() && !record.find(&new.place, &old).is_some_and(|set| set.is_own);
         let aside = is_foreign.then(|| Aside::new(folder, head, &old));

@@ -1,7 +1,7 @@
 //! [`Record`]: the files of Redis that this node has written or loaded, each with the version of the store.
 //!
-//! It is `redis.json` in the data directory. Without it, all files count as somebody else's. Version 0.4 ignores the
-//! fields that it does not know, and drops them when it saves.
+//! It is `redis.json` in the data directory. Without it, all files count as somebody else's. Earlier versions ignore the
+//! fields that they do not know, and drop them when they save.
 
 use std::io::{self, ErrorKind};
 use std::path::Path;
@@ -9,10 +9,11 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::Xxh3;
 
-use crate::disk::{self, Disk};
+use crate::disk::{self, Disk, SharedDisk};
 use crate::raft::REDIS_RECORD;
 use crate::raft::snapshot::DataVersion;
 use crate::rdb::Dialect;
+use crate::store::Store;
 
 const FORMAT: u32 = 1;
 const MAX_BYTES: u64 = 16 << 20;
@@ -49,6 +50,14 @@ pub(super) struct Flags {
     pub(super) is_append_only: bool,
 }
 
+impl Flags {
+    /// The names of the kind that Redis would load.
+    pub(super) fn selected(&self) -> &[String] {
+        let (dump, append_only) = self.names.split_at(self.names.len().min(1));
+        if self.is_append_only { append_only } else { dump }
+    }
+}
+
 /// The files that hold one state: a dump, or a manifest and the files that it lists.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct FileSet {
@@ -57,8 +66,11 @@ pub(super) struct FileSet {
     pub(super) files: Vec<Fingerprint>,
     /// Whether Kvorum has written them.
     pub(super) is_own: bool,
-    /// `None` for files that were passed over in favour of the other kind, or of the store.
+    /// `None` for files that were passed over.
     pub(super) state: Option<State>,
+    /// Of files that were passed over: whether the flags had selected them. Version 0.5 has not recorded that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) is_rejected: Option<bool>,
 }
 
 /// The store and the flags at the time when files were equal to the store.
@@ -67,6 +79,9 @@ pub(super) struct State {
     cluster: String,
     pub(super) version: DataVersion,
     pub(super) is_append_only: bool,
+    /// The revision up to which only fields have expired since. A snapshot does not keep that.
+    #[serde(default)]
+    unchanged_until: u64,
 }
 
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -94,6 +109,22 @@ impl Record {
         self.loading = None;
     }
 
+    /// Notes the revisions that expired fields have taken. Those that a power cut has taken back may go to writes.
+    pub(super) fn note_expiries(&mut self, cluster: u128, store: &Store) {
+        for state in self.sets.iter_mut().filter_map(|set| set.state.as_mut()) {
+            if state.is_current(cluster, store) && store.revision() > state.version.revision {
+                state.unchanged_until = store.revision();
+            }
+            state.unchanged_until = state.unchanged_until.min(store.revision());
+        }
+    }
+
+    /// Whether a save or a load has left the store at this revision.
+    pub(super) fn has_revision(&self, revision: u64) -> bool {
+        let mut states = self.sets.iter().filter_map(|set| set.state.as_ref()).chain(&self.loading);
+        states.any(|state| state.version.revision == revision)
+    }
+
     /// The newest set with exactly these files.
     pub(super) fn find(&self, place: &str, files: &[Fingerprint]) -> Option<&FileSet> {
         self.sets.iter().rfind(|set| set.place == place && set.files == files)
@@ -107,25 +138,37 @@ impl Record {
     }
 }
 
+impl FileSet {
+    /// Such files are recorded only so that the log names them once.
+    pub(super) fn is_unselected(&self) -> bool {
+        self.is_rejected == Some(false)
+    }
+}
+
 impl State {
     pub(super) fn new(cluster: u128, version: DataVersion, is_append_only: bool) -> State {
-        State { cluster: format!("{cluster:032x}"), version, is_append_only }
+        State { cluster: format!("{cluster:032x}"), version, is_append_only, unchanged_until: 0 }
     }
 
-    pub(super) fn is_of(&self, cluster: u128) -> bool {
-        self.cluster == format!("{cluster:032x}")
+    /// Whether no client has written to the store of this cluster since.
+    pub(super) fn is_current(&self, cluster: u128, store: &Store) -> bool {
+        self.cluster == format!("{cluster:032x}") && self.version.is_current(store, self.unchanged_until)
     }
 }
 
 impl Fingerprint {
     /// `None` if there is no such file.
-    pub(super) fn of(disk: &dyn Disk, path: &Path) -> io::Result<Option<Fingerprint>> {
+    pub(super) fn of(disk: &dyn SharedDisk, path: &Path) -> io::Result<Option<Fingerprint>> {
         let name = file_name(path);
         let file = match disk.open_read(path) {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
-            // This equals no file of the record, so it is moved aside.
+            // This equals no own file, so it is moved aside. Its time tells it from a later one.
             Err(error) if error.kind() == ErrorKind::PermissionDenied => {
-                return Ok(Some(Fingerprint { name, bytes: UNREADABLE, hash: 0 }));
+                return Ok(Some(Fingerprint {
+                    name,
+                    bytes: UNREADABLE,
+                    hash: disk.modified_ms(path).unwrap_or(0),
+                }));
             }
             file => file?,
         };
@@ -139,8 +182,12 @@ impl Fingerprint {
         Ok(Some(Fingerprint { name, bytes, hash: hash.digest() }))
     }
 
-    pub(super) fn has_content(&self) -> bool {
-        !matches!(self.bytes, 0 | UNREADABLE)
+    pub(super) fn is_empty(&self) -> bool {
+        self.bytes == 0
+    }
+
+    pub(super) fn is_unreadable(&self) -> bool {
+        self.bytes == UNREADABLE
     }
 
     pub(super) fn content(&self) -> [u64; 2] {

@@ -128,17 +128,20 @@ impl Saver {
         self.node.peer_addresses().len() > 1
     }
 
-    /// Records whether the store has users of its own, if that has changed. A failure is repeated by the next call.
-    pub(crate) async fn record_users(self: &Arc<Saver>) {
-        let has_stored_users = Some(has_stored_users(&self.node));
-        if self.record.try_lock().is_none_or(|record| record.has_stored_users == has_stored_users) {
+    /// Records what has changed in the store apart from saves. A failure is repeated by the next call.
+    pub(crate) async fn update_record(self: &Arc<Saver>) {
+        let updated = |node: &Node, record: &Record| {
+            let mut changed = record.clone();
+            observe(node, &mut changed);
+            Some(changed).filter(|changed| changed != record)
+        };
+        if self.record.try_lock().is_none_or(|record| updated(&self.node, &record).is_none()) {
             return;
         }
         let saver = Arc::clone(self);
         _ = spawn_blocking(move || {
             let mut record = saver.record.lock();
-            let mut changed = record.clone();
-            changed.has_stored_users = has_stored_users;
+            let Some(changed) = updated(&saver.node, &record) else { return Ok(()) };
             saver.folder.write_record(&changed).map(|()| *record = changed)
         })
         .await;
@@ -215,13 +218,14 @@ impl Saver {
             return Ok(());
         }
         let drafts = Drafts::create(&self.folder, job.kind, head)?;
-        let warning =
-            drafts.rdb().write_rdb(contents, dialect, &|bytes| self.admit(job, parent(head), bytes))?;
+        let warning = drafts.rdb().write_rdb(contents, dialect, self.node.clock_offset(), &|bytes| {
+            self.admit(job, parent(head), bytes)
+        })?;
         // After a power cut the node starts from its log, so that must have all that the files have.
         if !Handle::current().block_on(self.node.sync_log(self.node.status().node.0, Instant::now())) {
             return Err(io::Error::other("the log cannot be synced"));
         }
-        record.has_stored_users = Some(has_stored_users(&self.node));
+        observe(&self.node, &mut record);
         let written = drafts.publish(&mut record, state)?;
         let bytes: u64 = written.files.iter().map(|file| file.bytes).sum();
         tracing::info!(file = %head.display(), bytes, duration_ms = stopwatch.elapsed().as_millis() as u64, "saved");
@@ -281,6 +285,11 @@ impl Status {
     }
 }
 
-pub(super) fn has_stored_users(node: &Node) -> bool {
-    node.known_accounts(|accounts, _| accounts.has_stored_users())
+/// Notes what the next start cannot learn from a damaged store, or from a snapshot.
+pub(super) fn observe(node: &Node, record: &mut Record) {
+    record.has_stored_users = Some(node.known_accounts(|accounts, _| accounts.has_stored_users()));
+    // No member loads files.
+    if node.peer_addresses().len() == 1 {
+        node.inspect(|store| record.note_expiries(node.identity().0, store));
+    }
 }

@@ -13,17 +13,17 @@ use super::decision::{Decision, Facts, Files, Obstacle, Role, Stored, decide};
 use super::draft::Draft;
 use super::folder::Folder;
 use super::record::{FileSet, Fingerprint, Record, State};
-use super::saver::{Saver, has_stored_users};
+use super::saver::{Saver, observe};
 use super::survey::{ReadStore, Survey, compare, earlier_file, recorded};
 use crate::clock::{Clock, SystemClock};
 use crate::commands::offline::Offline;
 use crate::config::StartFrom;
-use crate::model::{Level, RegistryChange, Timestamp};
+use crate::model::{ClockOffset, Level, RegistryChange, SettingsChange, Timestamp};
 use crate::raft::snapshot::{DataVersion, LiveContents};
 use crate::raft::{Node, OpenError, REDIS_RECORD, Restore, Seed, StoppedNode, find_backup};
 use crate::service::RedisFile;
 use crate::store::Store;
-use crate::{import, rdb, wal};
+use crate::{import, rdb};
 
 const CHOOSE: &str = "Start once with KVORUM_START_FROM=files to load the files, or with KVORUM_START_FROM=store to serve the \
      store. The other side is kept";
@@ -34,7 +34,6 @@ const SPENT: &str = "KVORUM_START_FROM=files has acted before, and acts again on
 #[derive(Clone)]
 pub(crate) struct Start {
     pub(crate) folder: Folder,
-    pub(crate) wal: wal::Config,
     pub(crate) role: Role,
     pub(crate) choice: Option<StartFrom>,
     /// Whether the directory has never had a node.
@@ -47,6 +46,8 @@ pub(crate) struct Start {
     pub(crate) level: Level,
     pub(crate) registry: Vec<RegistryChange>,
     pub(crate) is_cluster_mode: bool,
+    /// The limits that the flags of this start will set.
+    pub(crate) due_limits: SettingsChange,
 }
 
 /// The state between the two steps.
@@ -54,6 +55,8 @@ pub(crate) struct Prepared {
     /// The backup with which a new node begins.
     pub(crate) seed: Option<Restore>,
     record: Record,
+    /// The kind that the decision was about.
+    surveyed: RedisFile,
     is_member: bool,
     /// Whether the files may replace a damaged store.
     is_alone: bool,
@@ -70,6 +73,9 @@ impl Start {
         let is_new = matches!(store, Stored::New | Stored::Backup);
         if is_new {
             record.forget_store();
+        } else if self.role == Role::Single {
+            // Reading the store, or opening the node, meets an error again.
+            _ = node.set_leftovers_aside(&|revision| record.has_revision(revision));
         }
         let survey = Survey::of(folder, &record, is_new || choice == Some(StartFrom::Files));
         let needs_stored_users = !self.has_login && record.has_stored_users != Some(false);
@@ -99,8 +105,9 @@ impl Start {
             (Decision::Load, Ok(Some(read))) => self.load(&mut node, read, head, &mut record)?,
             (Decision::Begin, _) => seed = Some(self.begin(&node, head, &mut record)?),
             (Decision::Exit(Obstacle::Damage), Err(error)) => return Err(self.advise(error)),
-            (Decision::Exit(obstacle), _) => {
-                return Err(self.explain(obstacle, head, &record, node.written_at()));
+            (Decision::Exit(obstacle), read) => {
+                let written_at = read.ok().flatten().and_then(|read| read.written_at);
+                return Err(self.explain(obstacle, head, &record, written_at));
             }
             (Decision::Follow, _) => self.report_files(&record, "this node is a member of a cluster"),
             _ if facts.store == Stored::Newer => {
@@ -111,7 +118,13 @@ impl Start {
         if self.role == Role::Single && node.is_empty()? {
             node.mark_standalone()?;
         }
-        Ok(Prepared { seed, record, is_member: decision == Decision::Follow, is_alone })
+        Ok(Prepared {
+            seed,
+            record,
+            surveyed: survey.kind,
+            is_member: decision == Decision::Follow,
+            is_alone,
+        })
     }
 
     /// Call this before the node serves clients.
@@ -120,7 +133,7 @@ impl Start {
         prepared: Prepared,
         opened: Result<Node, OpenError>,
     ) -> Result<(Node, Arc<Saver>), OpenError> {
-        let Prepared { mut record, is_member, is_alone, .. } = prepared;
+        let Prepared { mut record, surveyed, is_member, is_alone, .. } = prepared;
         let folder = &self.folder;
         let node = opened.map_err(|error| if is_alone { self.advise(error) } else { error })?;
         Seed::remove(&*folder.disk, &folder.data_dir)?;
@@ -133,13 +146,13 @@ impl Start {
         }
         let [selected, _] = folder.kinds();
         if !is_member {
-            folder.kinds().into_iter().for_each(|kind| self.pass_over(kind, &mut record));
+            self.pass_over(surveyed, &mut record);
         } else if compare(folder, &record, selected) == Files::Foreign {
             node.note_foreign_files();
         }
         record.sets.retain(|set| folder.flags().names.contains(&set.place));
         record.flags = Some(folder.flags());
-        record.has_stored_users = Some(has_stored_users(&node));
+        observe(&node, &mut record);
         record.has_forced_files = self.choice == Some(StartFrom::Files);
         match self.write(&record) {
             // The next start would load the files again.
@@ -177,8 +190,17 @@ impl Start {
     }
 
     fn read_store(&self, node: &mut StoppedNode) -> Result<Option<ReadStore>, OpenError> {
-        let Some(store) = node.read_store(self.wal)? else { return Ok(None) };
-        Ok(Some(ReadStore { store, cluster: node.cluster()?, written_at: node.written_at() }))
+        let Some(store) = node.read_store(self.role != Role::Single)? else { return Ok(None) };
+        let wall = SystemClock.wall();
+        let offset = ClockOffset::of_start(wall, store.now().max(node.noted_time()?));
+        // The log dates its last entry, and cluster time only measures back from there. A copy or a failed start can make the
+        // file younger, so cluster time is an upper bound too, unless a wrong clock has left it in the future.
+        let logged_at = node.last_segment().and_then(|path| self.folder.disk.modified_ms(path));
+        let idle_ms = store.now().millis_since(node.written_at());
+        let written_at = logged_at
+            .filter(|_| offset.is_zero())
+            .map(|at| Timestamp(at.saturating_sub(idle_ms)).min(node.written_at()));
+        Ok(Some(ReadStore { store, cluster: node.cluster()?, offset, written_at }))
     }
 
     fn begin(&self, node: &StoppedNode, head: &Path, record: &mut Record) -> Result<Restore, OpenError> {
@@ -194,8 +216,9 @@ impl Start {
             store.register(&[RegistryChange::announce_cluster(false)]);
         }
         store.register(&self.registry);
-        let store = import::into_store(&*folder.disk, head, store, folder.unsupported)
-            .map_err(|error| first_load_failed(head, &error.to_string()))?;
+        let store =
+            import::into_store(&*folder.disk, head, store, ClockOffset::default(), folder.unsupported)
+                .map_err(|error| first_load_failed(head, &error.to_string()))?;
         let seed = node.write_seed(store)?;
         record.forget_store();
         self.note_load(head, State::new(node.cluster()?, seed.version, folder.is_append_only), record)?;
@@ -210,11 +233,12 @@ impl Start {
         record: &mut Record,
     ) -> Result<(), OpenError> {
         tracing::info!(file = %head.display(), "loading the data of Redis, which has changed since the last save");
-        let (store, backup) = self.replace_keys(head, read.store, record).map_err(|error| {
+        let cluster = read.cluster;
+        let (store, backup) = self.replace_keys(head, read, record).map_err(|error| {
             let advice = "Nothing is loaded. To serve the earlier keys of the store, start once with KVORUM_START_FROM=store";
             OpenError::io(head, io::Error::other(format!("{error}. {advice}")))
         })?;
-        let state = State::new(read.cluster, DataVersion::of(&store), self.folder.is_append_only);
+        let state = State::new(cluster, DataVersion::of(&store), self.folder.is_append_only);
         record.loading = Some(state.clone());
         self.write(record)?;
         node.write_store(store)?;
@@ -223,15 +247,16 @@ impl Start {
     }
 
     /// Returns the store with the keys of the files, and the path of an RDB file with its earlier keys.
-    fn replace_keys(&self, head: &Path, store: Store, record: &Record) -> io::Result<(Store, PathBuf)> {
+    fn replace_keys(&self, head: &Path, read: ReadStore, record: &Record) -> io::Result<(Store, PathBuf)> {
+        let ReadStore { store, offset, .. } = read;
         let folder = &self.folder;
         folder.remove_leftovers();
         let backup = Draft::create(folder, &folder.unused(&folder.paths.dump, "before-load"))?;
         let store = RwLock::new(store);
         let contents = LiveContents::begin(&store).map_err(io::Error::other)?;
-        backup.write_rdb(contents, record.dialect.unwrap_or(folder.default_dialect), &|_| Ok(()))?;
-        let emptied = Offline::emptied(store.into_inner()).map_err(io::Error::other)?;
-        let store = import::into_store(&*folder.disk, head, emptied, folder.unsupported)
+        backup.write_rdb(contents, record.dialect.unwrap_or(folder.default_dialect), offset, &|_| Ok(()))?;
+        let emptied = Offline::emptied(store.into_inner(), self.due_limits).map_err(io::Error::other)?;
+        let store = import::into_store(&*folder.disk, head, emptied, offset, folder.unsupported)
             .map_err(|error| io::Error::other(error.to_string()))?;
         // Only an RDB file proves by its checksum that it is meant to be empty.
         if store.is_empty() && !rdb::is_rdb(&folder.start(head)) {
@@ -245,22 +270,44 @@ impl Start {
         let folder = &self.folder;
         record.dialect = folder.writer(head).or(record.dialect);
         record.loading = None;
+        let kind = if head == folder.paths.dump { RedisFile::Dump } else { RedisFile::AppendOnly };
+        self.pass_over(kind, record);
         record.flags = Some(folder.flags());
-        folder.kinds().into_iter().for_each(|kind| self.pass_over(kind, record));
-        let place =
-            folder.place(if head == folder.paths.dump { RedisFile::Dump } else { RedisFile::AppendOnly });
         let files = folder.fingerprints(head).map_err(|error| OpenError::io(head, error))?;
-        record.replace(FileSet { place, files, is_own: false, state: Some(state) });
+        record.replace(FileSet {
+            place: folder.place(kind),
+            files,
+            is_own: false,
+            state: Some(state),
+            is_rejected: None,
+        });
         self.write(record)
     }
 
-    /// Records the present files, so that no later start loads them. The next save moves foreign ones aside.
-    fn pass_over(&self, kind: RedisFile, record: &mut Record) {
-        let place = self.folder.place(kind);
-        let files = self.folder.fingerprints(self.folder.head(kind)).unwrap_or_default();
-        if files.iter().any(Fingerprint::has_content) && record.find(&place, &files).is_none() {
-            let state = recorded(&self.folder, record, kind).and_then(|renamed| renamed.state.clone());
-            record.replace(FileSet { place, files, is_own: false, state });
+    /// Records the present files. No later start loads the selected and the surveyed ones. The next save moves foreign ones aside.
+    fn pass_over(&self, surveyed: RedisFile, record: &mut Record) {
+        let folder = &self.folder;
+        let [selected, _] = folder.kinds();
+        for kind in folder.kinds() {
+            let place = folder.place(kind);
+            let files = folder.fingerprints(folder.head(kind)).unwrap_or_default();
+            if files.iter().all(Fingerprint::is_empty)
+                || record.find(&place, &files).is_some_and(|set| set.state.is_some())
+            {
+                continue;
+            }
+            let state = recorded(folder, record, kind).and_then(|renamed| renamed.state.clone());
+            let is_rejected = match compare(folder, record, kind) {
+                _ if state.is_some() => None,
+                Files::Known => Some(true),
+                _ if kind == selected || kind == surveyed => Some(true),
+                Files::PassedOver => None,
+                _ => Some(false),
+            };
+            let set = FileSet { place, files, is_own: false, state, is_rejected };
+            if !record.sets.contains(&set) {
+                record.replace(set);
+            }
         }
     }
 
@@ -294,8 +341,12 @@ impl Start {
             let is_expected = folder.exists(head)
                 || record.sets.iter().any(|set| set.place == folder.place(kind) && set.is_own);
             match compare(folder, record, kind) {
+                _ if kind != selected && recorded(folder, record, kind).is_some() => {}
                 Files::Absent if kind == selected && is_expected => {
-                    tracing::warn!(%file, "this file is missing, empty or unreadable, and is not loaded: the store keeps its keys until FLUSHALL");
+                    tracing::warn!(%file, "this file is missing or empty, and is not loaded: the store keeps its keys until FLUSHALL");
+                }
+                Files::Unreadable => {
+                    tracing::warn!(%file, "this file is unreadable, and is not loaded: the store keeps its keys");
                 }
                 Files::Foreign => tracing::warn!(
                     %file,
@@ -309,20 +360,32 @@ impl Start {
         }
     }
 
-    fn explain(&self, obstacle: Obstacle, head: &Path, record: &Record, written_at: Timestamp) -> OpenError {
+    fn explain(
+        &self,
+        obstacle: Obstacle,
+        head: &Path,
+        record: &Record,
+        written_at: Option<Timestamp>,
+    ) -> OpenError {
         let file = head.display();
         self.inconsistent(match obstacle {
             Obstacle::Doubt | Obstacle::Damage => format!(
                 "{file} is not the file of the last save, and the store may have writes that it lacks. The file was changed {}, and \
                  the store was last written {}. {CHOOSE}",
                 age(self.folder.changed_at(head)),
-                age(Some(written_at)),
+                age(written_at),
             ),
             Obstacle::OtherServer => format!(
                 "it holds the store of a server with other file names, whose {} still exists. Give each server its own \
                  KVORUM_DATA__DIR. If this is the same server, start it once with KVORUM_START_FROM=store",
                 earlier_file(&self.folder, record).unwrap_or_default().display()
             ),
+            Obstacle::Unreadable => {
+                let (path, error) =
+                    self.folder.read_error(head).unwrap_or_else(|| (head.to_owned(), io::Error::other("it cannot be read")));
+                let advice = "It may be newer than the store. Make it readable, or start once with KVORUM_START_FROM=store";
+                return OpenError::io(path, io::Error::other(format!("{error}. {advice}")));
+            }
             Obstacle::NoFiles => format!("KVORUM_START_FROM=files needs {file}, which is missing"),
             Obstacle::Users => "the damaged store may have users, and the files of Redis have none, so anybody could connect. \
                  Add --requirepass PASSWORD to this start, and then create the users again".to_owned(),

@@ -6,7 +6,7 @@ use super::decision::{Files, FlagChange, Stored};
 use super::folder::Folder;
 use super::record::{FileSet, Fingerprint, Record, State};
 use crate::disk::parent;
-use crate::model::Timestamp;
+use crate::model::{ClockOffset, Timestamp};
 use crate::raft::snapshot::DataVersion;
 use crate::service::RedisFile;
 use crate::store::Store;
@@ -27,9 +27,10 @@ impl Survey {
         let flags = flag_change(folder, record);
         let of = |kind| Survey { kind, files: compare(folder, record, kind), flags };
         let [selected, other] = folder.kinds().map(of);
+        let is_new = |survey: &Survey| matches!(survey.files, Files::Foreign | Files::Unreadable);
         let exists = |kind| folder.existing().contains(&folder.head(kind));
         // Redis may have run with the earlier flags.
-        if flags != FlagChange::Same && selected.files != Files::Foreign && other.files == Files::Foreign {
+        if was_append_only(record) == Some(!folder.is_append_only) && !is_new(&selected) && is_new(&other) {
             other
         } else if takes_any && let Some(kind) = folder.kinds().into_iter().find(|kind| exists(*kind)) {
             Survey { kind, files: Files::Foreign, flags }
@@ -40,24 +41,23 @@ impl Survey {
 
     pub(super) fn classify(&self, folder: &Folder, record: &Record, read: &ReadStore) -> Stored {
         let is_current = |state: &Option<State>| {
-            state
-                .as_ref()
-                .is_some_and(|state| state.is_of(read.cluster) && state.version.is_current(&read.store))
+            state.as_ref().is_some_and(|state| state.is_current(read.cluster, &read.store))
         };
-        let mut sets = Vec::from_iter(record.sets.iter().filter(|set| set.place == folder.place(self.kind)));
+        let counted = || record.sets.iter().filter(|set| !set.is_unselected());
+        let mut sets = Vec::from_iter(counted().filter(|set| set.place == folder.place(self.kind)));
         if sets.is_empty() {
-            sets.extend(record.sets.last());
+            sets.extend(counted().next_back());
         }
-        let changed_at = folder.changed_at(folder.head(self.kind));
+        let times = read.written_at.zip(folder.changed_at(folder.head(self.kind)));
         // After a kill during a save, the files may stem from either set.
         let is_saved = !sets.is_empty() && sets.iter().all(|set| is_current(&set.state));
         if !read.store.is_initialized() {
             Stored::New
-        } else if DataVersion::of(&Store::new()).is_current(&read.store) {
+        } else if DataVersion::of(&Store::new()).is_current(&read.store, 0) {
             Stored::Unused
         } else if is_saved || is_current(&record.loading) {
             Stored::Saved
-        } else if changed_at.is_some_and(|at| read.written_at.millis_since(at) > CLOCK_TOLERANCE_MS) {
+        } else if times.is_some_and(|(written, changed)| written.millis_since(changed) > CLOCK_TOLERANCE_MS) {
             Stored::Newer
         } else {
             Stored::Written
@@ -69,7 +69,10 @@ impl Survey {
 pub(super) struct ReadStore {
     pub(super) store: Store,
     pub(super) cluster: u128,
-    pub(super) written_at: Timestamp,
+    /// That of its next start.
+    pub(super) offset: ClockOffset,
+    /// The time of its last write, by the clock of the files. `None` if that cannot be told.
+    pub(super) written_at: Option<Timestamp>,
 }
 
 /// The set of the record with the content of the present files. It may have had other names.
@@ -82,33 +85,48 @@ pub(super) fn recorded<'a>(folder: &Folder, record: &'a Record, kind: RedisFile)
 }
 
 pub(super) fn compare(folder: &Folder, record: &Record, kind: RedisFile) -> Files {
-    if !folder.fingerprints(folder.head(kind)).is_ok_and(|files| files.iter().any(Fingerprint::has_content)) {
-        Files::Absent
-    } else if recorded(folder, record, kind).is_some() && record.loading.is_none() {
-        Files::Known
-    } else {
-        Files::Foreign
+    let Ok(files) = folder.fingerprints(folder.head(kind)) else { return Files::Unreadable };
+    let was_selected =
+        was_append_only(record).unwrap_or(folder.is_append_only) == (kind == RedisFile::AppendOnly);
+    match recorded(folder, record, kind).filter(|set| !set.is_unselected() && record.loading.is_none()) {
+        _ if files.iter().all(Fingerprint::is_empty) => Files::Absent,
+        Some(set) if set.state.is_some() || set.is_rejected.is_some() || was_selected => Files::Known,
+        Some(_) => Files::PassedOver,
+        None if files.iter().any(Fingerprint::is_unreadable) => Files::Unreadable,
+        None => Files::Foreign,
     }
 }
 
-/// A file of the last start that still exists, if this start has other names.
+/// A file of the last start that still exists, and that this start does not name.
 pub(super) fn earlier_file(folder: &Folder, record: &Record) -> Option<PathBuf> {
-    let earlier = record.flags.iter().filter(|flags| flags.names != folder.flags().names);
-    let mut paths = earlier.flat_map(|flags| &flags.names).map(|name| parent(&folder.data_dir).join(name));
-    paths.find(|path| folder.exists(path))
+    let names = folder.flags().names;
+    let earlier = record.flags.iter().flat_map(|flags| &flags.names).filter(|name| !names.contains(name));
+    earlier.map(|name| parent(&folder.data_dir).join(name)).find(|path| folder.exists(path))
+}
+
+/// Version 0.4 has recorded the flags only with each set.
+fn last_state(record: &Record) -> Option<(&String, &State)> {
+    record.sets.iter().rev().find_map(|set| Some((&set.place, set.state.as_ref()?)))
+}
+
+/// The value of `appendonly` at the last start.
+fn was_append_only(record: &Record) -> Option<bool> {
+    let of_last_set = || Some(last_state(record)?.1.is_append_only);
+    record.flags.as_ref().map(|flags| flags.is_append_only).or_else(of_last_set)
 }
 
 fn flag_change(folder: &Folder, record: &Record) -> FlagChange {
     let flags = folder.flags();
-    // Version 0.4 has recorded the flags only with each set.
-    let last_set = record.sets.iter().rev().find_map(|set| Some((&set.place, set.state.as_ref()?)));
-    let fits_last_set = last_set.is_none_or(|(place, state)| {
-        flags.names.contains(place) && state.is_append_only == flags.is_append_only
-    });
-    if earlier_file(folder, record).is_some() {
-        FlagChange::Neighbour
-    } else if record.flags.as_ref().map_or(fits_last_set, |earlier| *earlier == flags) {
+    let is_same = match &record.flags {
+        Some(earlier) => earlier.selected() == flags.selected(),
+        None => last_state(record).is_none_or(|(place, state)| {
+            flags.names.contains(place) && state.is_append_only == flags.is_append_only
+        }),
+    };
+    if is_same {
         FlagChange::Same
+    } else if earlier_file(folder, record).is_some() {
+        FlagChange::Neighbour
     } else {
         FlagChange::Changed
     }

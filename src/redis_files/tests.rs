@@ -61,7 +61,6 @@ async fn start(disk: &Faulty, choice: Option<StartFrom>) -> Result<(Node, Arc<Sa
     };
     let start = Start {
         folder: Folder::new(Arc::new(disk.clone()), &server, Path::new(DATA_DIR)),
-        wal,
         role: Role::Single,
         choice,
         is_first: false,
@@ -70,6 +69,7 @@ async fn start(disk: &Faulty, choice: Option<StartFrom>) -> Result<(Node, Arc<Sa
         level: Level::LATEST,
         registry: Vec::new(),
         is_cluster_mode: false,
+        due_limits: Default::default(),
     };
     let prepared = start.prepare()?;
     let options = Options::new(DATA_DIR, Arc::new(disk.clone()), Arc::new(SystemClock));
@@ -157,6 +157,7 @@ async fn a_save_survives_a_crash_at_any_point() {
                         &image,
                         Path::new(head),
                         Offline::default(),
+                        Default::default(),
                         import::Unsupported::Fail,
                     )
                     .unwrap(),

@@ -22,7 +22,7 @@ use std::path::Path;
 use crate::disk::{self, Disk};
 
 use super::error::Error;
-use super::head::{Head, path_of};
+use super::head::{Head, path_of, sequence_of};
 use super::layout::Numbers;
 
 pub(super) const NAME: &str = "closed";
@@ -33,7 +33,7 @@ const LENGTH: usize = SUMMED + 4;
 
 /// The end of a closed log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Closed {
+pub(crate) struct Closed {
     pub(super) sequence: u32,
     pub(super) id: u64,
     pub(super) end: u32,
@@ -47,7 +47,7 @@ impl Closed {
     }
 
     /// The mark in `dir`, if there is one.
-    pub(super) fn read(disk: &dyn Disk, dir: &Path) -> Result<Option<Closed>, Error> {
+    pub(crate) fn read(disk: &dyn Disk, dir: &Path) -> Result<Option<Closed>, Error> {
         let path = dir.join(NAME);
         let failed = |error| Error::io("read", &path, error);
         if !disk.exists(&path).map_err(failed)? {
@@ -58,6 +58,16 @@ impl Closed {
         let mut bytes = [0; LENGTH + 1];
         let read = file.read_at(0, &mut bytes).map_err(failed)?;
         Closed::decode(&path, bytes.get(..read).unwrap_or_default()).map(Some)
+    }
+
+    /// A text that differs for each end of each log.
+    pub(crate) fn label(&self) -> String {
+        format!("{}-{:016x}-{}", self.sequence, self.id, self.end)
+    }
+
+    /// Whether the log has ended before the segment of this name.
+    pub(crate) fn precedes(&self, name: &str) -> bool {
+        sequence_of(name) > Some(self.sequence.into())
     }
 
     /// Removes the mark. The caller must sync the directory before it writes to the log.

@@ -35,7 +35,10 @@ impl Frozen {
     }
 
     fn try_open(disk: &dyn Disk, dir: &Path, identity: &Identity) -> Result<Frozen, Error> {
-        let survey = survey(disk, dir, Some(identity), Appends::Concurrent)?;
+        Frozen::of_survey(disk, dir, survey(disk, dir, Some(identity), Appends::Concurrent)?)
+    }
+
+    pub(crate) fn of_survey(disk: &dyn Disk, dir: &Path, survey: Survey) -> Result<Frozen, Error> {
         let mut segments = BTreeMap::new();
         for (head, _) in &survey.segments {
             let path = path_of(dir, head.sequence);

@@ -128,6 +128,10 @@ pub(super) fn path_of(dir: &Path, sequence: u32) -> PathBuf {
     dir.join(format!("{sequence:016x}.{EXTENSION}"))
 }
 
+pub(crate) fn is_segment(name: &str) -> bool {
+    sequence_of(name).is_some()
+}
+
 /// The number in a segment's file name; `None` for any other name.
 pub(super) fn sequence_of(name: &str) -> Option<u64> {
     let digits = name.strip_suffix(EXTENSION)?.strip_suffix('.')?;

@@ -70,9 +70,11 @@ mod window;
 mod writer;
 
 pub use admission::{Admission, Grant, Urgency, append_bytes};
+pub(crate) use closed::Closed;
 pub use config::{Config, Durability};
 pub use error::Error;
 pub(crate) use frozen::Frozen;
+pub(crate) use head::is_segment;
 pub use inspect::{Finding, Kind, Line, SegmentReport, inspect, is_blank, is_of_log, verify};
 pub use log::Wal;
 pub use shared::Callback;

@@ -72,6 +72,34 @@ impl Survey {
         }
     }
 
+    /// Surveys the log as if the segments of these names were gone.
+    pub(crate) fn without(
+        disk: &dyn Disk,
+        dir: &Path,
+        identity: &Identity,
+        names: &[String],
+    ) -> Result<Survey, Error> {
+        let (mut found, _) = list(disk, dir)?;
+        found.retain(|sequence| !names.iter().any(|name| sequence_of(name) == Some((*sequence).into())));
+        survey_segments(disk, dir, &found, Some(identity), Appends::None)
+    }
+
+    /// The last segment below the gap, if a log of this node ends there. A purge leaves only sealed segments.
+    pub(crate) fn stray_end(&self, disk: &dyn Disk, dir: &Path, identity: &Identity) -> Option<PathBuf> {
+        let path = path_of(dir, *self.obsolete.last()?);
+        let head = read_head(disk, &path).ok().filter(|head| head.identity == *identity)?;
+        let mut scan = Scan::open(disk, &path, &head).ok()?;
+        loop {
+            if let Step::End(end) = scan.next().ok()? {
+                return matches!(end, End::Clean | End::Torn).then(|| path.clone());
+            }
+        }
+    }
+
+    pub(crate) fn last_segment(&self, dir: &Path) -> Option<PathBuf> {
+        self.segments.last().map(|(head, _)| path_of(dir, head.sequence))
+    }
+
     /// The state of a group.
     pub fn state(&self, group: u16) -> GroupState {
         self.groups.get(&group).map(|group| group.state).unwrap_or_default()
@@ -86,8 +114,18 @@ pub(super) fn survey(
     appends: Appends,
 ) -> Result<Survey, Error> {
     let (found, temporaries) = list(disk, dir)?;
-    let run = last_run(&found);
-    let mut survey = Survey { temporaries, blank: true, ..Survey::default() };
+    Ok(Survey { temporaries, ..survey_segments(disk, dir, &found, identity, appends)? })
+}
+
+fn survey_segments(
+    disk: &dyn Disk,
+    dir: &Path,
+    found: &[u32],
+    identity: Option<&Identity>,
+    appends: Appends,
+) -> Result<Survey, Error> {
+    let run = last_run(found);
+    let mut survey = Survey { blank: true, ..Survey::default() };
     let closed = Closed::read(disk, dir)?;
     survey.closed = closed.is_some();
     let (Some(first), below) = (run.first(), found.len() - run.len()) else {

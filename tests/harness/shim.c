@@ -1,16 +1,20 @@
 /*
- * What goes between a node and the system in tests, by LD_PRELOAD: a disk that is slow, and a network that is not its own.
+ * What goes between a node and the system in tests, by LD_PRELOAD: a slow disk, a wrong clock, and a network that is not its own.
  *
  * FAULTS_SYNC    A file that holds a number. While it is above 0, every fsync and fdatasync takes so many milliseconds longer;
  *                each of them appends a byte to the file of that name with ".seen" behind it.
  * FAULTS_ROUTES  "7001=9001,7002=9002": who connects to port 7001 by IPv4 gets to port 9001.
+ * FAULTS_CLOCK   The wall clock is so many seconds ahead.
+ * FAULTS_USER    If it is set, the modes of files bind even root.
  *
  * It reaches what goes through the C library, as everything of Kvorum's that matters here does.
  */
 
 #define _GNU_SOURCE
+#include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/capability.h>
 #include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -26,9 +30,18 @@
 static char sync_path[MAX_PATH], seen_path[MAX_PATH];
 static struct { unsigned long from, to; } routes[MAX_ROUTES];
 static int route_count;
+static long ahead_s;
+static int (*read_clock)(clockid_t, struct timespec *);
 
 /* The environment is read before anything runs beside it. */
 __attribute__((constructor)) static void begin(void) {
+    *(void **)&read_clock = dlsym(RTLD_NEXT, "clock_gettime");
+    if (getenv("FAULTS_CLOCK") != NULL) ahead_s = strtol(getenv("FAULTS_CLOCK"), NULL, 10);
+    if (getenv("FAULTS_USER") != NULL) {
+        struct __user_cap_header_struct header = { _LINUX_CAPABILITY_VERSION_3, 0 };
+        struct __user_cap_data_struct none[2] = { { 0, 0, 0 }, { 0, 0, 0 } };
+        if (syscall(SYS_capset, &header, none) != 0) abort();
+    }
     const char *path = getenv("FAULTS_SYNC");
     if (path != NULL && strlen(path) < MAX_PATH - sizeof ".seen") {
         strcpy(sync_path, path);
@@ -63,6 +76,12 @@ static void take_time(void) {
     }
     struct timespec left = { ms / 1000, ms % 1000 * 1000000 };
     while (nanosleep(&left, &left) != 0 && errno == EINTR) {}
+}
+
+int clock_gettime(clockid_t clock, struct timespec *time) {
+    int result = read_clock != NULL ? read_clock(clock, time) : (int)syscall(SYS_clock_gettime, clock, time);
+    if (result == 0 && clock == CLOCK_REALTIME) time->tv_sec += ahead_s;
+    return result;
 }
 
 int fsync(int file) {

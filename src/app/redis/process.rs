@@ -52,7 +52,7 @@ impl Process {
                 () = &mut stopped => return,
                 _ = ticks.tick() => {}
             }
-            self.saver.record_users().await;
+            self.saver.update_record().await;
             let points = self.values.lock().save_points();
             if self.saver.is_due(RedisFile::Dump, &points) {
                 drop(self.save(RedisFile::Dump));
@@ -83,6 +83,7 @@ impl Process {
         if files.is_empty() {
             drain.await;
             self.saver.cancel();
+            self.saver.update_record().await;
             return Ok(());
         }
         // Members that stop together may have no quorum after the drain, so the proof at its start counts too.

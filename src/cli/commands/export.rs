@@ -8,13 +8,15 @@ use serde_json::json;
 use super::backup::{Arriving, check_free, download};
 use super::files::{failed, of_snapshot};
 use crate::cli::arguments::import::{Export, Reader};
+use crate::cli::arguments::server::Server;
+use crate::cli::client::http::document;
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::key;
 use crate::cli::terminal::figures::grouped;
 use crate::cli::terminal::output;
 use crate::cli::terminal::progress::Progress;
 use crate::disk::{Real, create_shared};
-use crate::model::HashSlot;
+use crate::model::{ClockOffset, HashSlot};
 use crate::raft::snapshot::{Content, read_contents, verify_backup};
 use crate::rdb::{Dialect, Writer};
 use crate::store::Collection;
@@ -50,18 +52,25 @@ pub(crate) fn export(export: &Export) -> Result<Exit, Failure> {
         Reader::Redis88 => Dialect::Redis88,
         Reader::Valkey91 => Dialect::Valkey91,
     });
+    // A backup does not record the wall clock of its time.
+    let offset = if from.is_some() { ClockOffset::default() } else { clock_offset(server)? };
     if is_piped {
         let to_stdout = |error| failed(Path::new("standard output"), &error);
-        convert(backup, dialect, &mut |piece| io::stdout().write_all(piece).map_err(to_stdout))?;
+        convert(backup, dialect, offset, &mut |piece| io::stdout().write_all(piece).map_err(to_stdout))?;
         return io::stdout().flush().map(|()| Exit::Done).map_err(to_stdout);
     }
     let mut arriving = Arriving::create_with(file, create_shared)?;
-    let keys = convert(backup, dialect, &mut |piece| arriving.write(piece))?;
+    let keys = convert(backup, dialect, offset, &mut |piece| arriving.write(piece))?;
     arriving.publish(file)?;
     match server.json {
         true => output::line(&json!({ "file": file.display().to_string(), "keys": keys }).to_string()),
         false => output::line(&format!("{}: exported {} keys", file.display(), grouped(keys))),
     }
+}
+
+fn clock_offset(server: &Server) -> Result<ClockOffset, Failure> {
+    let stats = document(server, "GET", "/v1/stats", None)?;
+    Ok(ClockOffset::from_millis(stats["raft"]["clock_offset_ms"].as_i64().unwrap_or(0)))
 }
 
 /// The snapshot of one node lacks the keys of other shards.
@@ -80,9 +89,10 @@ fn warn_if_partial(backup: &Path) -> Result<(), Failure> {
 fn convert(
     backup: &Path,
     dialect: Dialect,
+    offset: ClockOffset,
     write: &mut dyn FnMut(&[u8]) -> Result<(), Failure>,
 ) -> Result<u64, Failure> {
-    let mut writer = Writer::new(dialect, write);
+    let mut writer = Writer::new(dialect, offset, write);
     let mut progress = Progress::new("export");
     let (mut keys, mut written) = (0, Ok(()));
     let read = read_contents(&Real, backup, &mut |done, of| progress.at(done, of), &mut |content| {

@@ -44,7 +44,7 @@ pub(crate) fn remove_old(disk: &dyn Disk, directory: &Path, keep: usize) -> io::
 /// one. Any other file has the time in its header, if it is a backup.
 pub(crate) fn newest_first(disk: &dyn Disk, directory: &Path) -> io::Result<Vec<String>> {
     let dated = |name: String| {
-        let time = snapshot::time(disk, &directory.join(&name)).ok();
+        let time = snapshot::header(disk, &directory.join(&name)).ok().map(|header| header.globals.now);
         let is_regular = Name::parse(&name).is_some();
         let regular_path = if is_regular { directory.join(&name) } else { path(directory, time?) };
         Some((regular_path, time, name))

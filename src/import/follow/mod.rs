@@ -13,6 +13,7 @@
 //! * An import writes only to its own databases and its position, so imports of different databases can run together.
 
 mod apply;
+mod deadlines;
 mod ending;
 mod notices;
 mod replica;

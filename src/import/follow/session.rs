@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::apply::{Batch, SCRIPT, size};
+use super::deadlines::in_cluster_time;
 use super::ending::Ending;
 use super::notices::Notices;
 use super::replica::{Position, Replica};
@@ -252,6 +253,7 @@ impl<'a> Session<'a> {
                 self.run_alone(&words, end)?;
                 continue;
             }
+            let words = in_cluster_time(words, self.target.offset);
             let (bytes, slots) = (size(&words), batch.push(&self.scope.layout, end, words)?);
             if let Some(transaction) = &mut transaction {
                 transaction.slots.extend(slots);

@@ -8,8 +8,8 @@ use super::value::{Detail, Entry, Fingerprint, Kind, Words};
 use crate::client::{Cmd, ErrorKind, Value, cmd};
 use crate::clock::{Clock, SystemClock};
 use crate::import::error::{Error, KeyError, Reason};
-use crate::model::Database;
 use crate::model::limits::MAX_DEADLINE_MS;
+use crate::model::{ClockOffset, Database, Timestamp};
 
 /// Keys that are read in one pipeline.
 const PAGE_KEYS: usize = 500;
@@ -67,6 +67,8 @@ pub(crate) struct Store {
     /// Whether it has PEXPIRETIME, as Redis has from 7.0. Otherwise deadlines are computed from TTLs.
     pub(crate) has_deadlines: bool,
     has_field_ttls: bool,
+    /// The deadlines that are read here follow the wall clock. Those that are written need [`Store::deadline_ms`].
+    pub(crate) offset: ClockOffset,
     /// Whether the writes of this connection may evict keys.
     may_evict: bool,
     /// The selected database.
@@ -83,7 +85,24 @@ impl Store {
         };
         let has_deadlines = has("PEXPIRETIME")?;
         let has_field_ttls = has("HPEXPIRETIME")?;
-        Ok(Store { link, has_deadlines, has_field_ttls, may_evict: true, database: 0 })
+        // Only Kvorum has this field, and a user may lack the right to read it.
+        let info =
+            link.pipeline(&[cmd("INFO").arg("server").take()])?.remove(0).map(text).unwrap_or_default();
+        let offset =
+            ClockOffset::from_millis(Info::parse(&info).text("clock_offset_ms").parse().unwrap_or(0));
+        Ok(Store {
+            link,
+            has_deadlines,
+            has_field_ttls,
+            offset: offset.rounded(),
+            may_evict: true,
+            database: 0,
+        })
+    }
+
+    /// A time of the wall clock in the time of this server.
+    pub(crate) fn deadline_ms(&self, wall_ms: u64) -> u64 {
+        self.offset.to_cluster(Timestamp(wall_ms)).0
     }
 
     pub(crate) fn select(&mut self, database: u32) -> Result<(), KeyError> {
@@ -160,7 +179,8 @@ impl Store {
         let mut found: Vec<Found> = keys.iter().map(|_| Ok(Some(Entry::default()))).collect();
         let (expiry, base_ms) = if self.has_deadlines { ("PEXPIRETIME", 0) } else { ("PTTL", now_ms()) };
         let head = |key: &[u8], _: &Entry| vec![cmd("TYPE").arg(key).take(), cmd(expiry).arg(key).take()];
-        self.refine(keys, &mut found, head, |_, replies| with_head(replies, base_ms))?;
+        let offset = self.offset;
+        self.refine(keys, &mut found, head, |_, replies| with_head(replies, base_ms, offset))?;
         self.refine(keys, &mut found, ask_size, with_size)?;
         self.refine(keys, &mut found, ask_small_value, with_value)?;
         if self.has_field_ttls {
@@ -169,7 +189,7 @@ impl Store {
             };
             // A hash with deadlines is read in parts, whatever its size.
             self.refine(keys, &mut found, ask, |entry, [reply, _]| {
-                let has_deadlines = deadlines(reply?).iter().any(Option::is_some);
+                let has_deadlines = deadlines(reply?, offset).iter().any(Option::is_some);
                 Ok(Some(Entry { words: entry.words.filter(|_| !has_deadlines), ..entry }))
             })?;
         }
@@ -225,7 +245,7 @@ impl Store {
             let part = words(part);
             let ask = ask_field_ttls(key, entry.kind, &part).filter(|_| self.has_field_ttls);
             let reply = ask.map(|ask| self.link.call(&ask)).transpose()?;
-            take(part, reply.map(deadlines).unwrap_or_default())?;
+            take(part, reply.map(|reply| deadlines(reply, self.offset)).unwrap_or_default())?;
             cursor = text(next);
             if cursor == "0" {
                 return Ok(());
@@ -291,13 +311,13 @@ pub(crate) fn part_elements(entry: &Entry) -> u64 {
     ((PART_BYTES as u64).saturating_mul(entry.length) / entry.bytes.max(1)).clamp(1, PART_ELEMENTS)
 }
 
-fn with_head([kind, expiry]: [Reply; 2], base_ms: u64) -> Found {
+fn with_head([kind, expiry]: [Reply; 2], base_ms: u64, offset: ClockOffset) -> Found {
     let (name, expiry) = (text(kind?), expiry?);
     if name == "none" || expiry == Value::Int(-2) {
         return Ok(None);
     }
     let kind = Kind::parse(&name).ok_or_else(|| format!("Kvorum does not support the type {name:?}"))?;
-    let deadline_ms = count(&expiry).map(|ms| (base_ms + ms).min(MAX_DEADLINE_MS));
+    let deadline_ms = count(&expiry).map(|ms| offset.to_wall(Timestamp(base_ms + ms)).0.min(MAX_DEADLINE_MS));
     Ok(Some(Entry { kind, deadline_ms, ..Entry::default() }))
 }
 
@@ -353,6 +373,7 @@ fn ask_field_ttls(key: &[u8], kind: Kind, words: &[Vec<u8>]) -> Option<Cmd> {
 }
 
 /// Reads the reply of HPEXPIRETIME. A field that has just expired gets a deadline in the past.
-fn deadlines(reply: Value) -> Vec<Option<u64>> {
-    items(reply).iter().map(|one| if *one == Value::Int(-2) { Some(1) } else { count(one) }).collect()
+fn deadlines(reply: Value, offset: ClockOffset) -> Vec<Option<u64>> {
+    let deadline = |one: &Value| count(one).map(|ms| offset.to_wall(Timestamp(ms)).0);
+    items(reply).iter().map(|one| if *one == Value::Int(-2) { Some(1) } else { deadline(one) }).collect()
 }

@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 
 use super::membership::Members;
-use crate::model::NodeId;
+use crate::model::{ClockOffset, NodeId};
 use crate::raft::peer::message::MemberOverview;
+use crate::raft::time::CLOCK_ADVICE;
 
 /// The longest sync that `guarantees.md` allows.
 const MAX_SYNC_MS: u64 = 500;
@@ -41,7 +42,12 @@ impl Members {
         let latency = self.check_latency(member.sync_us, member.round_trip_us);
         let files = member.has_foreign_files.then(|| FOREIGN_FILES.to_owned());
         Latency {
-            warning: joined([latency.warning, files, self.check_memory(member)]),
+            warning: joined([
+                latency.warning,
+                files,
+                self.check_memory(member),
+                check_clock(member.clock_offset_ms),
+            ]),
             version: member.version.clone(),
             resident_bytes: member.resident_bytes,
             ..latency
@@ -106,6 +112,13 @@ impl Members {
             false => self.leader.roster.report(node).is_some_and(|report| report.has_hung_disk),
         }
     }
+}
+
+fn check_clock(offset_ms: i64) -> Option<String> {
+    let side = if offset_ms > 0 { "ahead of" } else { "behind" };
+    (!ClockOffset::from_millis(offset_ms).is_zero()).then(|| {
+        format!("its clock is {} s {side} cluster time. {CLOCK_ADVICE}", offset_ms.unsigned_abs() / 1_000)
+    })
 }
 
 fn joined(warnings: impl IntoIterator<Item = Option<String>>) -> Option<String> {

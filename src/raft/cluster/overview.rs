@@ -129,6 +129,7 @@ impl Members {
                 advised_bytes: report.as_ref().and_then(|report| report.advised_bytes),
                 version: report.as_ref().and_then(|report| report.version.clone()),
                 resident_bytes: report.as_ref().and_then(|report| report.resident_bytes),
+                clock_offset_ms: report.as_ref().map_or(0, |report| report.clock_offset_ms),
             }
         });
         let members = members.collect();
@@ -187,6 +188,7 @@ impl Members {
             spare_bytes: memory.reported_spare_bytes(),
             version: Some(env!("CARGO_PKG_VERSION").to_owned()),
             resident_bytes: memory.advised_bytes().map(|_| memory.resident_bytes()),
+            clock_offset_ms: self.clock_offset_ms.load(Ordering::Relaxed),
             is_unwatched: !self.replica.is_watched(),
             election_max_ms: Some(self.raft.config().election_timeout_max),
         }

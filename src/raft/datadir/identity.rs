@@ -10,6 +10,7 @@
 //! data/retired.json    {format, reason, is_done, cluster, node}
 //!                      exists once the node has asked to leave, or is no longer a member
 //! data/running.json    {format, boot_id, durability}          exists from the start to a clean shutdown
+//! data/stopped.json                                          the files of the last clean stop (`leftovers`)
 //! data/standalone.json {format}                              the node starts by itself after a power cut
 //! data/time.json       {format, cluster, at_ms, sum}          lower bound of cluster time (`time_note`)
 //! data/flags.json, data/limit.json                            see `notes`
@@ -56,7 +57,7 @@ pub(crate) const REDIS_RECORD: &str = "redis.json";
 pub(super) const FORMAT: u32 = 1;
 pub(super) const JOIN: &str = "join.json";
 pub(super) const NODE: &str = "node.json";
-const RUNNING: &str = "running.json";
+pub(super) const RUNNING: &str = "running.json";
 const RESTORE: &str = "restore.json";
 
 /// The folder with the snapshot from which a recovery creates a new cluster.
@@ -386,15 +387,18 @@ impl Directory {
     /// Refuses a directory that was in use at the last boot of the machine, in a durability mode that does
     /// not survive a power cut. Its log may lack acknowledged writes.
     pub(super) fn check_last_stop(&self, config: &wal::Config) -> Result<(), OpenError> {
-        match self.read::<RunningFile>(RUNNING)? {
-            Some(mark)
-                if mark.durability == Durability::Interval.name() && !self.is_this_boot(&mark.boot_id) =>
-            {
-                let window_ms = u64::try_from(config.loss_window().as_millis()).unwrap_or(u64::MAX);
-                Err(OpenError::UncleanBoot(window_ms, self.root.clone()))
-            }
-            _ => Ok(()),
+        if !self.may_have_lost_writes()? {
+            return Ok(());
         }
+        let window_ms = u64::try_from(config.loss_window().as_millis()).unwrap_or(u64::MAX);
+        Err(OpenError::UncleanBoot(window_ms, self.root.clone()))
+    }
+
+    pub(super) fn may_have_lost_writes(&self) -> Result<bool, OpenError> {
+        let mark = self.read::<RunningFile>(RUNNING)?;
+        Ok(mark.is_some_and(|mark| {
+            mark.durability == Durability::Interval.name() && !self.is_this_boot(&mark.boot_id)
+        }))
     }
 
     /// Marks the directory as in use, until [`Directory::mark_stopped`].

@@ -62,7 +62,7 @@ pub(crate) fn recover_shard(
         None => {
             let identity =
                 directory.known()?.ok_or_else(|| directory.foreign("it contains no node to recover"))?;
-            let file = snapshot_everything(&directory, identity, wal)?;
+            let file = snapshot_everything(&directory, identity)?;
             directory.mark_restore()?;
             (file, format!("{}{}", aside_prefix(identity.cluster), identity.node))
         }
@@ -96,12 +96,8 @@ fn unfinished_run(directory: &Directory) -> Result<Option<(PathBuf, String)>, Op
 }
 
 /// Writes a snapshot of everything on the disk.
-fn snapshot_everything(
-    directory: &Directory,
-    identity: Identity,
-    config: wal::Config,
-) -> Result<PathBuf, OpenError> {
-    let replay = Replay::of_directory(directory, identity, config)?;
+fn snapshot_everything(directory: &Directory, identity: Identity) -> Result<PathBuf, OpenError> {
+    let replay = Replay::of_directory(directory, &identity)?;
     let folder = Folder::open(Arc::clone(directory.disk()), &directory.root().join(RECOVERY))?;
     replay.save(directory, identity.cluster, &folder)
 }

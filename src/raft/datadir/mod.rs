@@ -5,9 +5,11 @@
 //! node.json, join.json, ...  identity         wal/, snapshots/  recovery
 //! a backup                   restore          no quorum left    lost_quorum
 //! removed or left            retirement       unclean boot      replacement
+//! an archive over old files  leftovers
 //! ```
 
 mod identity;
+mod leftovers;
 mod lost_quorum;
 mod notes;
 mod past;

@@ -1,6 +1,6 @@
 //! Recovery at the start of a node: finds its identity, and reads its snapshots and its log.
 //!
-//! All checks come before the first write to the log. So a directory that is refused stays unchanged.
+//! All checks come before the first write to the log. So a directory that is refused keeps its log.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -56,6 +56,9 @@ pub(crate) fn claim(options: &Options) -> Result<Claimed, OpenError> {
         && !directory.has_node()?
         && !directory.is_being_recovered()?;
     let known = if again { None } else { directory.known()? };
+    if let Some(identity) = &known {
+        directory.keep_to_last_stop(identity, options.peer.listen.is_some())?;
+    }
     if let Err(error) = directory.check_last_stop(&options.wal) {
         return match (known, &error) {
             (Some(_), OpenError::UncleanBoot(window_ms, _)) if directory.is_standalone()? => {
@@ -96,6 +99,7 @@ pub(crate) fn recover_node(
     }
     let folder = Folder::open(Arc::clone(&disk), &directory.snapshots()).map_err(OpenError::from)?;
     let survey = Survey::of(disk.as_ref(), &directory.wal(), &identity).map_err(OpenError::from)?;
+    directory.check_one_log(&survey, &identity)?;
     let log = survey.state(GROUP.0);
     let (loaded, damaged) = load_snapshot(&folder, identity.cluster, &log)?;
     let stand_in = if loaded.is_some() { "an older one" } else { "the log" };
@@ -116,12 +120,8 @@ pub(crate) fn recover_node(
             directory.root().display()
         )));
     }
-    if is_sole_voter(&recovery.applied, identity.node)
-        && config.durability == wal::Durability::Always
-        && log.last < snapshot
-        && !directory.is_standalone()?
-    {
-        return Err(directory.foreign("the log ends before the newest snapshot: a part of it is missing"));
+    if let Some((meta, _)) = &recovery.current {
+        directory.check_snapshot(meta, &recovery.applied.membership, &identity, &log)?;
     }
     // The first write to the directory follows.
     let open = |survey| Wal::open_surveyed(Arc::clone(&disk), &directory.wal(), identity, config, survey);
@@ -210,13 +210,6 @@ fn recovery_from(loaded: Option<Loaded>) -> Result<Recovery, OpenError> {
     let applied = Applied { last: Some(from_wal(meta.last_log)), membership };
     let found = Found { path, last_log: meta.last_log, bytes };
     Ok(Recovery { store, applied, current: Some((meta, found)) })
-}
-
-/// Whether this node was the only voter. Such a node has synced every entry before it applied it, so its log
-/// reaches at least as far as its snapshots. (A member of a larger cluster may have a snapshot from the
-/// leader.)
-fn is_sole_voter(applied: &Applied, node: u64) -> bool {
-    applied.membership.voter_ids().eq([node])
 }
 
 /// Checks that the files which a configuration names can be read and used.

@@ -12,11 +12,10 @@ use super::identity::{Directory, GROUP};
 use crate::model::codec::{self, Assembly, DecodeError, Stage};
 use crate::model::{Command, Database, LogEntry, Mutation, Reason, Round, Timestamp};
 use crate::raft::OpenError;
-use crate::raft::log::GroupLog;
 use crate::raft::snapshot::{self, DataVersion, Folder, Loaded, Progress};
 use crate::raft::types::{StoredMembership, decode_membership, encode_membership, from_record, from_wal};
 use crate::store::{Effects, Prebuilt, Store};
-use crate::wal::{self, Identity, Survey, Wal};
+use crate::wal::{self, Frozen, Identity, Survey};
 
 /// Bytes of log that are read at a time.
 pub(super) const LOG_READ_BYTES: usize = 4 << 20;
@@ -36,6 +35,7 @@ pub(super) struct Replay {
     pub(super) cleared: BTreeSet<Database>,
     /// The time of the last write of a client, or of the snapshot if the log has none.
     pub(super) written_at: Timestamp,
+    pub(super) last_segment: Option<PathBuf>,
     effects: Effects,
     staged: Staged,
 }
@@ -75,33 +75,44 @@ impl Replay {
         })
     }
 
-    /// Everything in a locked directory, also entries that may not be committed.
-    pub(super) fn of_directory(
-        directory: &Directory,
-        identity: Identity,
-        config: wal::Config,
-    ) -> Result<Replay, OpenError> {
-        let disk = directory.disk();
-        let snapshots = Folder::open(Arc::clone(disk), &directory.snapshots())?;
-        let survey = Survey::of(disk.as_ref(), &directory.wal(), &identity)?;
-        let mut replay = Replay::new(snapshots.load_newest(identity.cluster)?)?;
-        let wal = Wal::open_surveyed(Arc::clone(disk), &directory.wal(), identity, config, survey)?;
-        let log = GroupLog::new(&wal, GROUP);
-        if let Some(purged) = log.state().purged.filter(|purged| purged.index >= replay.next_index()) {
+    /// Everything in a locked directory, also entries that may not be committed. The log stays unchanged.
+    pub(super) fn of_directory(directory: &Directory, identity: &Identity) -> Result<Replay, OpenError> {
+        let survey = Survey::of(directory.disk().as_ref(), &directory.wal(), identity)?;
+        let snapshots = Folder::open(Arc::clone(directory.disk()), &directory.snapshots())?;
+        Replay::new(snapshots.load_newest(identity.cluster)?)?.with_log(directory, survey)
+    }
+
+    /// The same, if all of it belongs to one history.
+    pub(super) fn of_history(directory: &Directory, identity: &Identity) -> Result<Replay, OpenError> {
+        let survey = Survey::of(directory.disk().as_ref(), &directory.wal(), identity)?;
+        directory.check_one_log(&survey, identity)?;
+        let snapshots = Folder::open(Arc::clone(directory.disk()), &directory.snapshots())?;
+        let loaded = snapshots.load_newest(identity.cluster)?;
+        let meta = loaded.as_ref().map(|loaded| loaded.meta.clone());
+        let replay = Replay::new(loaded)?;
+        if let Some(meta) = &meta {
+            directory.check_snapshot(meta, &replay.membership, identity, &survey.state(GROUP.0))?;
+        }
+        replay.with_log(directory, survey)
+    }
+
+    fn with_log(mut self, directory: &Directory, survey: Survey) -> Result<Replay, OpenError> {
+        self.last_segment = survey.last_segment(&directory.wal());
+        let log = Frozen::of_survey(directory.disk().as_ref(), &directory.wal(), survey)?;
+        let state = log.state(GROUP.0);
+        if let Some(purged) = state.purged.filter(|purged| purged.index >= self.next_index()) {
             let what = format!(
                 "the log begins after entry {}, and no usable snapshot has the entries up to it. Recover another node, or \
              restore a backup",
                 purged.index
             );
-            wal.close()?;
             return Err(OpenError::Damaged { file: directory.snapshots(), offset: 0, what });
         }
-        let end = log.state().last.map_or(0, |id| id.index + 1);
-        while replay.next_index() < end {
-            replay.push(log.read(replay.next_index()..end, LOG_READ_BYTES)?, &directory.wal())?;
+        let end = state.last.map_or(0, |id| id.index + 1);
+        while self.next_index() < end {
+            self.push(log.read(GROUP.0, self.next_index()..end, LOG_READ_BYTES)?, &directory.wal())?;
         }
-        wal.close()?;
-        Ok(replay)
+        Ok(self)
     }
 
     /// Takes a store that was changed outside the log, as the result of one more entry.

@@ -15,6 +15,7 @@ use super::identity::{Directory, REDIS_RECORD};
 use super::replay::Replay;
 use super::restore::REVISION_STEP;
 use super::retirement::KEPT_IN_PLACE;
+use super::time_note::noted;
 use crate::disk::{Disk, Lock};
 use crate::model::Timestamp;
 use crate::raft::member::{hex, random_id};
@@ -80,22 +81,43 @@ impl StoppedNode {
         Ok(identity.cluster)
     }
 
-    /// `None` if the cluster has other members or shards.
-    pub(crate) fn read_store(&mut self, config: wal::Config) -> Result<Option<Store>, OpenError> {
+    /// Sets aside the [files of another history](super::leftovers), as far as a node without peers can tell them.
+    pub(crate) fn set_leftovers_aside(&self, is_loaded: &dyn Fn(u64) -> bool) -> Result<(), OpenError> {
         let identity = self.identity()?;
-        self.replay = Replay::of_directory(&self.directory, identity, config)?;
+        if !self.directory.keep_to_last_stop(&identity, false)? && self.is_standalone() {
+            self.directory.keep_to_closed_log(&identity, is_loaded)?;
+        }
+        Ok(())
+    }
+
+    /// `None` if the cluster has other members or shards.
+    pub(crate) fn read_store(&mut self, has_peers: bool) -> Result<Option<Store>, OpenError> {
+        let identity = self.identity()?;
+        self.directory.keep_to_last_stop(&identity, has_peers)?;
+        self.replay = Replay::of_history(&self.directory, &identity)?;
         let is_alone = self.replay.membership.nodes().all(|(node, _)| *node == identity.node);
         Ok(Some(std::mem::take(&mut self.replay.store)).filter(|store| is_alone && store.shard().is_none()))
     }
 
-    /// The time of the last write to the store that was read.
+    /// The cluster time of the last write to the store that was read.
     pub(crate) fn written_at(&self) -> Timestamp {
         self.replay.written_at
+    }
+
+    /// The segment with the last entry of the store that was read.
+    pub(crate) fn last_segment(&self) -> Option<&Path> {
+        self.replay.last_segment.as_deref()
+    }
+
+    /// The cluster time that the node has noted beside its log.
+    pub(crate) fn noted_time(&self) -> Result<Timestamp, OpenError> {
+        Ok(noted(&self.directory, self.cluster()?))
     }
 
     /// Makes the node start with `store`, which comes from [`StoppedNode::read_store`].
     pub(crate) fn write_store(&mut self, store: Store) -> Result<(), OpenError> {
         self.mark_standalone()?;
+        self.directory.forget_stop()?;
         let folder = Folder::open(Arc::clone(self.directory.disk()), &self.directory.snapshots())?;
         self.replay.continue_with(store);
         std::mem::take(&mut self.replay).save(&self.directory, self.cluster()?, &folder).map(drop)

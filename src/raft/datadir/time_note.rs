@@ -34,7 +34,7 @@ use crate::raft::time::ClusterTime;
 /// How far time moves on between two notes.
 const NOTE_INTERVAL: Duration = Duration::from_secs(10);
 
-const TIME: &str = "time.json";
+pub(super) const TIME: &str = "time.json";
 
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]

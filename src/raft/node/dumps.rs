@@ -6,6 +6,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use tokio::time::{Duration, Instant, sleep};
 
 use super::handle::Node;
+use crate::model::ClockOffset;
 use crate::raft::snapshot::{DataVersion, LiveContents};
 use crate::sizing::snapshot_space_bytes;
 
@@ -17,6 +18,10 @@ impl Node {
     /// Takes the lock of the store.
     pub(crate) fn data_version(&self) -> DataVersion {
         DataVersion::of(&self.group.replica.read())
+    }
+
+    pub(crate) fn clock_offset(&self) -> ClockOffset {
+        ClockOffset::from_millis(self.group.time.offset_ms())
     }
 
     /// Runs blocking work on the state that this node has applied. Snapshots wait meanwhile.

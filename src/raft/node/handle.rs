@@ -450,7 +450,8 @@ impl Node {
         }
         group.replica.abandon();
         let time_note = Arc::clone(&group.time_note);
-        host.close(move || time_note.write(Duration::from_millis(1))).await
+        let is_alone = self.peer_addresses().len() == 1;
+        host.close(is_alone, move || time_note.write(Duration::from_millis(1))).await
     }
 }
 

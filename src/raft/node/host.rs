@@ -119,11 +119,20 @@ impl Host {
     ///
     /// # Errors
     /// [`Failure::Log`] if the log did not close cleanly. Writes that were not synced may be lost.
-    pub(super) async fn close(&self, before: impl FnOnce() + Send + 'static) -> Result<(), Failure> {
+    pub(super) async fn close(
+        &self,
+        is_alone: bool,
+        before: impl FnOnce() + Send + 'static,
+    ) -> Result<(), Failure> {
         let wal = self.wal.clone();
+        let directory = self.directory.clone();
         let closed = spawn_blocking(move || {
             before();
-            wal.close()
+            wal.close().inspect(|()| {
+                if let Err(error) = directory.note_stop(is_alone) {
+                    tracing::warn!(%error, "cannot list the files of the stopped node");
+                }
+            })
         });
         let closed = closed.await.unwrap_or_else(|panic| std::panic::resume_unwind(panic.into_panic()));
         if closed.is_ok()

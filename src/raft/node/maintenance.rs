@@ -8,11 +8,13 @@ use tokio::time::{Instant, sleep, timeout_at};
 
 use super::group::Group;
 use crate::clock::ticks;
+use crate::model::ClockOffset;
 use crate::model::{Class, Touch};
 use crate::raft::apply::SAMPLE_SIZE;
 use crate::raft::cluster::Notices;
 use crate::raft::peer::message::{Notes, PeerRequest};
 use crate::raft::read::{CONTACT_INTERVAL, Route};
+use crate::raft::time::CLOCK_ADVICE;
 use crate::wal::Room;
 
 /// How often the leader checks whether a key has expired or must be evicted.
@@ -23,9 +25,6 @@ const PROMPT_INTERVAL: Duration = Duration::from_millis(5);
 
 /// The period of most background work.
 pub(super) const SECOND: Duration = Duration::from_secs(1);
-
-/// The node logs a warning once its wall clock is further from cluster time than this.
-const LARGE_OFFSET_MS: i64 = 1_000;
 
 /// How long a node stays ready without a leader. A short election does not take it out of service.
 const READY_WITHOUT_LEADER: Duration = Duration::from_secs(10);
@@ -117,11 +116,13 @@ impl Group {
                 last_evictions.log(count, self.batcher.term().is_some());
             }
             let offset_ms = self.time.offset_ms();
-            let was_large = std::mem::replace(&mut offset_is_large, offset_ms.abs() > LARGE_OFFSET_MS);
+            self.members.clock_offset_ms.store(offset_ms, Ordering::Relaxed);
+            let was_large =
+                std::mem::replace(&mut offset_is_large, !ClockOffset::from_millis(offset_ms).is_zero());
             if offset_is_large && !was_large {
                 tracing::warn!(
                     offset_ms,
-                    "the wall clock is far from cluster time (ahead if the offset is positive); cluster time converges at 500 ppm"
+                    "the wall clock is far from cluster time (ahead if the offset is positive); cluster time converges at 500 ppm. {CLOCK_ADVICE}"
                 );
             }
             self.gather_touches();

@@ -17,7 +17,7 @@ use super::load::{self, Loaded};
 use super::pace::Pace;
 use super::temporary::{Temporary, is_temporary};
 use super::transfer::{Receiving, Sending};
-use super::verify::{time, verify_at};
+use super::verify::{header, verify_at};
 use crate::disk::{Ballast, Disk};
 use crate::model::Timestamp;
 use crate::sizing::snapshot_space_bytes;
@@ -96,7 +96,8 @@ impl Folder {
 
     /// The snapshots whose header is valid, each with the cluster time of its last entry, the newest first.
     pub(crate) fn list_with_times(&self) -> Result<Vec<(Found, Timestamp)>, Error> {
-        let dated = |found: Found| time(&*self.disk, &found.path).ok().map(|at| (found, at));
+        let dated =
+            |found: Found| header(&*self.disk, &found.path).ok().map(|header| (found, header.globals.now));
         Ok(self.list()?.into_iter().filter_map(dated).collect())
     }
 
@@ -312,6 +313,10 @@ fn named(found: &Found, last_log: LogId) -> Result<(), Error> {
 fn snapshot_name(last_log: LogId) -> String {
     let LogId { term, leader, index } = last_log;
     format!("{index:016x}-{term:016x}-{leader:016x}{SUFFIX}")
+}
+
+pub(crate) fn is_snapshot(name: &str) -> bool {
+    parse_name(name).is_some()
 }
 
 /// The last entry of the snapshot with this name; `None` if this is no name of a snapshot.

@@ -87,11 +87,11 @@ impl Meta {
 
 /// The decoded header.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Header {
+pub(crate) struct Header {
     /// Cluster and position in the log.
-    pub(super) meta: Meta,
+    pub(crate) meta: Meta,
     /// The replicated state beside the entries.
-    pub(super) globals: Globals,
+    pub(crate) globals: Globals,
 }
 
 impl Header {

@@ -21,7 +21,7 @@ type Visit<'a> = &'a mut dyn FnMut(Content<'_>) -> io::Result<()>;
 /// Changes with every write of a key or a library.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct DataVersion {
-    pub(in crate::raft) revision: u64,
+    pub(crate) revision: u64,
     /// The hash of the libraries, which take no revisions.
     libraries: u64,
 }
@@ -36,10 +36,12 @@ impl DataVersion {
         DataVersion { revision: store.written_revision(), ..DataVersion::of(store) }
     }
 
-    /// Whether the store has had this version, and no client has written since.
-    pub(crate) fn is_current(self, store: &Store) -> bool {
+    /// Whether the store has had this version, and no client has written since. None had up to the revision `unchanged_until`.
+    pub(crate) fn is_current(self, store: &Store, unchanged_until: u64) -> bool {
         let written = DataVersion::written(store);
-        self.libraries == written.libraries && (written.revision..=store.revision()).contains(&self.revision)
+        self.libraries == written.libraries
+            && self.revision <= store.revision()
+            && written.revision <= self.revision.max(unchanged_until)
     }
 
     pub(crate) fn is_after(self, other: DataVersion) -> bool {

@@ -6,13 +6,13 @@ use super::account;
 use super::archive::Archive;
 use super::block::{Kind, registry_change, shard_state};
 use super::error::Error;
-use super::header::Meta;
+use super::header::{Header, Meta};
 use super::pace::Pace;
 use super::reader::Reader;
 use super::record::{Records, owns_record};
 use crate::bucket::Folder;
 use crate::disk::{Disk, Real};
-use crate::model::{Level, ShardId, ShardState, Timestamp};
+use crate::model::{Level, ShardId, ShardState};
 use crate::store::{Assembler, Globals};
 
 /// The content of a valid snapshot.
@@ -127,10 +127,10 @@ pub fn level(disk: &dyn Disk, path: &Path) -> Result<Level, Error> {
     levels.try_fold(Level(0), |highest, level: Result<Level, Error>| Ok(highest.max(level?)))
 }
 
-/// The cluster time of the state in a snapshot, from its header.
-pub(crate) fn time(disk: &dyn Disk, path: &Path) -> Result<Timestamp, Error> {
+/// The header of a snapshot, or of the first one in an archive.
+pub(crate) fn header(disk: &dyn Disk, path: &Path) -> Result<Header, Error> {
     let archive = Archive::open(disk, path)?;
-    Ok(archive.reader(&archive.sections[0])?.header().globals.now)
+    Ok(archive.reader(&archive.sections[0])?.header().clone())
 }
 
 /// As [`verify`], at the given pace. Accepts no archive.

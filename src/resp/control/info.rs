@@ -205,6 +205,8 @@ fn server(port: u16, kv: &Kv, stats: &Stats, lines: &mut Lines) {
     lines.add("run_id", format!("{:032x}{:08x}", stats.node.cluster, kv.boot_id() as u32));
     lines.add("tcp_port", port);
     lines.add("server_time_usec", SystemClock.wall().0 * 1_000);
+    // `kvorum import` corrects deadlines by this.
+    lines.add("clock_offset_ms", stats.node.clock_offset_ms);
     lines.add("uptime_in_seconds", uptime);
     lines.add("uptime_in_days", uptime / 86_400);
 }

@@ -6,6 +6,7 @@ use tokio::sync::mpsc;
 
 use super::stream::{Backup, PIECE_BYTES, send};
 use crate::boxed::spawn_blocking;
+use crate::model::ClockOffset;
 use crate::raft::snapshot::{self, Content, stream_contents};
 use crate::rdb::{Dialect, Writer};
 
@@ -14,10 +15,10 @@ const COLLECTION_FACTOR: u64 = 5;
 
 impl Backup {
     /// The pieces of the RDB file. An empty piece follows the last one; without it the file is incomplete.
-    pub(crate) fn into_rdb(self, spare_memory_bytes: u64) -> mpsc::Receiver<Bytes> {
+    pub(crate) fn into_rdb(self, offset: ClockOffset, spare_memory_bytes: u64) -> mpsc::Receiver<Bytes> {
         let (sender, pieces) = mpsc::channel(1);
         // The task ends by itself: with the backup, with its reader, or when the reader stalls.
-        drop(spawn_blocking(move || match convert(self, spare_memory_bytes, &sender) {
+        drop(spawn_blocking(move || match convert(self, offset, spare_memory_bytes, &sender) {
             Ok(()) | Err(snapshot::Error::Cancelled) => {}
             Err(snapshot::Error::NoSpace { .. }) => tracing::warn!(
                 "an RDB export was aborted: a collection does not fit into the free memory; use `kvorum export`"
@@ -30,6 +31,7 @@ impl Backup {
 
 fn convert(
     mut backup: Backup,
+    offset: ClockOffset,
     spare_bytes: u64,
     sender: &mpsc::Sender<Bytes>,
 ) -> Result<(), snapshot::Error> {
@@ -40,7 +42,7 @@ fn convert(
         true => Ok(()),
         false => Err(snapshot::Error::Cancelled),
     };
-    let mut writer = Writer::new(Dialect::Common, &mut write);
+    let mut writer = Writer::new(Dialect::Common, offset, &mut write);
     stream_contents(length, pieces, spare_bytes / COLLECTION_FACTOR, &mut |content| match content {
         Content::AnnounceCluster(is_on) => writer.announce_cluster(is_on).is_ok(),
         Content::Library(source) => writer.library(source).is_ok(),

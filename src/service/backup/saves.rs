@@ -17,7 +17,7 @@ impl Backups {
 
     /// An RDB file of all shards, in pieces. An empty piece follows the last one.
     pub(crate) async fn export(&self, caller: &Requester) -> Result<Receiver<Bytes>, Error> {
-        Ok(self.backup(caller).await?.into_rdb(self.node.spare_bytes()))
+        Ok(self.backup(caller).await?.into_rdb(self.node.clock_offset(), self.node.spare_bytes()))
     }
 
     /// Starts a snapshot of this node. [`Error::Conflict`] if one is running.

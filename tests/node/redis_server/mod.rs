@@ -2,7 +2,9 @@
 
 mod access;
 mod announce;
+mod archives;
 mod bundle;
+mod clock;
 mod commands;
 mod data;
 mod directives;

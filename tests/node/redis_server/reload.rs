@@ -1,6 +1,7 @@
 //! Files that a user has replaced while the server was stopped.
 
 use std::fs;
+use std::os::unix::fs::PermissionsExt;
 use std::process::Command;
 use std::time::Duration;
 
@@ -68,7 +69,7 @@ fn a_replaced_dump_is_loaded() {
 }
 
 /// The status of a start that cannot decide.
-const UNDECIDED: i32 = kvorum::cli::Exit::Foreign as i32;
+pub(super) const UNDECIDED: i32 = kvorum::cli::Exit::Foreign as i32;
 
 /// Goal: where a load could lose a write, the server exits. Either choice keeps the other side, and lasts.
 #[test]
@@ -162,6 +163,116 @@ fn a_store_without_writes_loads_a_dump() {
     }
 }
 
+/// Goal: a snapshot does not tell which of its revisions were expiries.
+#[test]
+fn an_expired_field_is_no_write_after_a_snapshot() {
+    let mut server = Server::new();
+    let mut link = server.start(&["--save", "--notify-keyspace-events Eh"]);
+    let mut subscriber = server.connect();
+    subscriber.call("SUBSCRIBE __keyevent@0__:hexpired");
+    link.calls(&["HSET h a 1", "HSETEX h PX 1000 FIELDS 1 b 1", "SAVE"]);
+    assert!(subscriber.text().contains("hexpired"));
+    server.administer(&["snapshot", "take"]);
+    server.stop();
+    server.start(&["--save"]);
+    server.stop();
+    fs::write(server.path("dump.rdb"), backup()).unwrap();
+    server.start(&["--save"]).check(&[("KEYS *", "[k]")]);
+}
+
+/// Goal: a member applies only the flags that have changed, so the load must keep the limit. A raised one acts before the
+/// old one can evict.
+#[test]
+fn a_load_keeps_the_limits() {
+    let mut source = Server::new();
+    let mut link = source.start(&[]);
+    link.set_pages(0..64 * 4).unwrap();
+    link.check(&[("SAVE", "OK")]);
+    let mut server = Server::new();
+    server.set("KVORUM_PEER__LISTEN", free_port());
+    let flags = ["--maxmemory 2mb", "--maxmemory-policy allkeys-lru"];
+    server
+        .start(&flags)
+        .check(&[("CONFIG SET proto-max-bulk-len 2mb", "OK"), ("CONFIG SET announce-cluster no", "OK")]);
+    server.stop();
+    fs::write(server.path("dump.rdb"), backup()).unwrap();
+    server.start(&flags).check(&[
+        ("GET k", "restored"),
+        ("CONFIG GET maxmemory", "[maxmemory 2097152]"),
+        ("CONFIG GET proto-max-bulk-len", "[proto-max-bulk-len 2097152]"),
+        ("CONFIG GET announce-cluster", "[announce-cluster no]"),
+    ]);
+    server.stop();
+    fs::copy(source.path("dump.rdb"), server.path("dump.rdb")).unwrap();
+    server.start(&["--maxmemory 64mb", flags[1]]).check(&[("DBSIZE", "256")]);
+}
+
+/// Goal: a start that does not select a dump leaves it unknown, and a rejection outlasts any flags. Version 0.5 has recorded
+/// both alike.
+#[test]
+fn a_dump_counts_once_the_flags_select_it() {
+    const APPENDING: [&str; 2] = ["--appendonly yes", "--save"];
+    let mut server = Server::new();
+    server.start(&APPENDING).check(&[("SET k stored", "OK")]);
+    server.stop();
+    fs::write(server.path("dump.rdb"), backup()).unwrap();
+    fs::File::open(server.path("dump.rdb")).unwrap().set_modified(std::time::UNIX_EPOCH).unwrap();
+    for is_first in [true, false] {
+        server.start(&APPENDING).check(&[("GET k", "stored")]);
+        assert_eq!(server.log().contains("is not loaded"), is_first);
+    }
+    server.stop();
+    server.exits(&["--save"], UNDECIDED, "KVORUM_START_FROM=files");
+    server.start_from("store", &["--save"]);
+    for flags in [&["--save"][..], &APPENDING, &["--save"]] {
+        server.start(flags).check(&[("GET k", "stored")]);
+    }
+
+    let as_of_0_5 = |server: &mut Server| {
+        server.stop();
+        let record = fs::read_to_string(server.path("kvorum/redis.json")).unwrap();
+        fs::write(server.path("kvorum/redis.json"), record.replace("is_rejected", "unknown")).unwrap();
+    };
+    // No later step may take the dump for one from before the last write.
+    fs::write(server.path("dump.rdb"), fs::read(server.path("dump.rdb")).unwrap()).unwrap();
+    as_of_0_5(&mut server);
+    server.start(&["--save"]).check(&[("GET k", "stored")]);
+    server.start(&APPENDING);
+    as_of_0_5(&mut server);
+    server.start(&APPENDING).check(&[("GET k", "stored")]);
+    server.stop();
+    server.exits(&["--save"], UNDECIDED, "KVORUM_START_FROM=files");
+    server.start_from("files", &["--save"]).check(&[("GET k", "restored")]);
+}
+
+/// Goal: files that cannot be read may be newer. Only the user can reject them, and that lasts.
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs LD_PRELOAD")]
+fn unreadable_files_end_the_start() {
+    for name in ["dump.rdb", "appendonlydir/appendonly.aof.1.base.rdb"] {
+        let flags = [if name == "dump.rdb" { "--appendonly no" } else { "--appendonly yes" }];
+        let mut server = Server::behind_shim();
+        server.start(&flags).check(&[("SET k stored", "OK")]);
+        server.stop();
+        let path = server.path(name);
+        let replace = |mode| {
+            _ = fs::remove_file(&path);
+            fs::write(&path, backup()).unwrap();
+            fs::set_permissions(&path, fs::Permissions::from_mode(mode)).unwrap();
+        };
+        replace(0o000);
+        server.exits(&flags, 74, "Permission denied");
+        server.assert_logged(name);
+        server.start_from("store", &flags).check(&[("GET k", "stored")]);
+        server.start(&flags).check(&[("GET k", "stored")]);
+        server.kill();
+        replace(0o000);
+        server.exits(&flags, 74, "KVORUM_START_FROM=store");
+        replace(0o600);
+        server.start_from("files", &flags).check(&[("GET k", "restored")]);
+    }
+}
+
 /// Goal: this also holds after a start with a peer listener that nobody has joined.
 #[test]
 fn a_server_that_founds_a_cluster_loads_changed_files() {
@@ -179,6 +290,8 @@ fn a_server_that_founds_a_cluster_loads_changed_files() {
 fn a_server_leaves_the_store_of_its_neighbour() {
     let mut server = Server::new();
     server.start(&["--dbfilename queue.rdb"]).check(&[("RPUSH jobs a", "1")]);
+    server.stop();
+    server.start(&["--dbfilename queue.rdb", "--appendfilename unused.aof"]).check(&[("LLEN jobs", "1")]);
     server.stop();
     server.exits(&["--dbfilename cache.rdb", "--save"], UNDECIDED, "KVORUM_DATA__DIR");
     fs::rename(server.path("queue.rdb"), server.path("moved.rdb")).unwrap();

@@ -4,15 +4,15 @@ use std::fs;
 use std::net::{SocketAddr, TcpStream};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
-use std::process::{Child, ExitStatus};
+use std::process::{Child, Command, ExitStatus};
 
 use rustix::process::{Pid, Signal, kill_process};
-use tempfile::TempDir;
+use tempfile::{NamedTempFile, TempDir};
 
 use crate::harness::link::Link;
 use crate::harness::ports::free_port;
 use crate::harness::redis::Redis;
-use crate::harness::{eventually, program, wait};
+use crate::harness::{eventually, program, shim, wait};
 
 pub(crate) struct Server {
     pub(super) address: SocketAddr,
@@ -33,6 +33,52 @@ impl Server {
 
     pub(super) fn set(&mut self, variable: &'static str, value: impl ToString) {
         self.variables.push((variable, value.to_string()));
+    }
+
+    /// Runs it behind the shim, where the modes of files bind even root.
+    pub(super) fn behind_shim() -> Server {
+        let mut server = Server::new();
+        server.variables = shim::variables(None, &[]);
+        server.set("FAULTS_USER", 1);
+        server
+    }
+
+    /// The clock of the next starts. It needs [`Server::behind_shim`].
+    pub(super) fn set_clock_ahead(&mut self, seconds: u64) {
+        self.variables.retain(|(name, _)| *name != "FAULTS_CLOCK");
+        self.set("FAULTS_CLOCK", seconds);
+    }
+
+    /// Runs a command of the program against the running server, and returns its output.
+    #[track_caller]
+    pub(super) fn administer(&self, arguments: &[&str]) -> String {
+        let done = program(arguments).arg("--data-dir").arg(self.path("kvorum")).output().unwrap();
+        assert!(done.status.success(), "{done:?}");
+        String::from_utf8(done.stdout).unwrap()
+    }
+
+    /// An archive of the whole directory.
+    pub(super) fn pack(&self) -> NamedTempFile {
+        let archive = NamedTempFile::new().unwrap();
+        let mut tar = Command::new("tar");
+        tar.args(["--exclude=*.sock", "--exclude=reserve", "--format=posix", "-cSf"])
+            .arg(archive.path())
+            .arg(".");
+        assert!(tar.current_dir(&self.directory).status().unwrap().success());
+        archive
+    }
+
+    /// Leaves the files that the archive does not have.
+    pub(super) fn unpack(&self, archive: &NamedTempFile) {
+        assert!(
+            Command::new("tar")
+                .arg("-xf")
+                .arg(archive.path())
+                .current_dir(&self.directory)
+                .status()
+                .unwrap()
+                .success()
+        );
     }
 
     pub(super) fn path(&self, name: &str) -> PathBuf {

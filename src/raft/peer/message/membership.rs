@@ -256,6 +256,8 @@ pub(crate) struct MemberOverview {
     pub(crate) version: Option<String>,
     #[prost(uint64, optional, tag = "20")]
     pub(crate) resident_bytes: Option<u64>,
+    #[prost(sint64, tag = "21")]
+    pub(crate) clock_offset_ms: i64,
 }
 
 /// The leader tells the receiver that its state is wrong.

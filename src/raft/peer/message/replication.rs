@@ -202,6 +202,9 @@ pub(crate) struct Report {
     /// Missing without a container, where a node does not measure it.
     #[prost(uint64, optional, tag = "20")]
     pub(crate) resident_bytes: Option<u64>,
+    /// Its wall clock minus cluster time.
+    #[prost(sint64, tag = "21")]
+    pub(crate) clock_offset_ms: i64,
 }
 
 /// The hash of a member's state after an entry.
