@@ -25,7 +25,7 @@ jobs:
         steps:
           - build test bugs
           - fmt python deny lint doc deployment
-          - clients large grpc
+          - clients generated large grpc
     uses: $/.github/workflows/steps.yaml
     with:
       steps: ${{ matrix.steps }}
