@@ -57,15 +57,17 @@ fn an_emptied_node_replaces_the_silent_one_of_its_name() {
 /// Goal: an orchestrator stops no further voter while a lost one awaits its replacement.
 #[test]
 fn a_replacement_is_ready_once_it_votes() {
-    let places = Cluster::of(3, 3).with("cluster.replace_after_s", "3600");
-    let mut nodes = places.start_all();
-    let wiped = (leader_of(&nodes) + 1) % 3;
-    let old = id(&nodes[wiped]);
-    serves(&nodes, "before");
-    // The catch-up takes a while, and has fewer entries than a ready node may lack.
+    let places = Cluster::of(3, 1).with("cluster.replace_after_s", "3600");
+    let mut nodes = vec![places.start(0)];
+    // The catch-up takes a while, and has fewer entries than a ready node may lack. The namesake joins only at its end.
     for number in 0..200 {
         assert!(nodes[0].put(&format!("/v1/kv/page-{number}"), &vec![b'p'; 256 << 10]).status < 300);
     }
+    nodes.extend([1, 2].map(|n| places.start(n)));
+    settled(&nodes[0], 3, 3);
+    let wiped = if leader_of(&nodes) == 1 { 2 } else { 1 };
+    let old = id(&nodes[wiped]);
+    serves(&nodes, "before");
     nodes.remove(wiped).kill();
     fs::remove_dir_all(places.path(wiped)).unwrap();
     let http = free_port();
