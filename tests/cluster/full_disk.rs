@@ -3,7 +3,7 @@
 //! there is space.
 
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use crate::harness::cluster::{Cluster, cluster, id, leader_of, settled};
 use crate::harness::http::Connection;
@@ -49,8 +49,12 @@ fn loaded(nodes: [&Node; 2], work: impl FnOnce()) {
     });
 }
 
+/// The end of a scope of threads may leave a wake-up behind, which ends the next park at once.
 fn for_a_while(seconds: u64) {
-    std::thread::park_timeout(Duration::from_secs(seconds));
+    let end = Instant::now() + Duration::from_secs(seconds);
+    while let Some(left) = end.checked_duration_since(Instant::now()) {
+        std::thread::park_timeout(left);
+    }
 }
 
 /// The node at `n`, taken out of `nodes`.
@@ -94,10 +98,18 @@ fn leader_dies_beside_a_full_disk(restarted: bool) {
         small.fill();
     }
     loaded([&dying, &left], || for_a_while(4));
-    dying.kill();
-    eventually("the two that are left elect", || {
-        (left.get("/v1/stats").json()["role"] == "leader").then_some(())
+    // A node may free enough of its own files to have space again. It would then lead for good, and take writes.
+    eventually("the disk stays full", || {
+        let is_full = full.get("/readyz").json()["disk"] == "full";
+        if !is_full {
+            small.fill();
+        }
+        is_full.then_some(())
     });
+    dying.kill();
+    let leads = |node: &Node| node.get("/v1/stats").json()["role"] == "leader";
+    eventually("the two that are left elect", || (leads(&left) || leads(&full)).then_some(()));
+    eventually("the one with space leads", || leads(&left).then_some(()));
     for node in [&left, &full] {
         eventually("reads go on at both", || (node.get("/v1/kv/k1").status == 200).then_some(()));
     }

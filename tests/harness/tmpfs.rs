@@ -33,7 +33,8 @@ impl Tmpfs {
 
     /// Takes all free space.
     pub fn fill(&self) {
-        let mut file = fs::File::create(self.0.join("fill")).expect("a file");
+        let mut file =
+            fs::File::options().create(true).append(true).open(self.0.join("fill")).expect("a file");
         for size in [1 << 20, 4_096, 1] {
             while file.write_all(&vec![1; size]).is_ok() {}
         }
