@@ -35,8 +35,8 @@ impl Node {
         self.group.replica.has_users()
     }
 
-    /// Whether this node leads with a quorum, or has heard its leader within this time.
+    /// Whether this node leads with a quorum, or has heard a leader within this time.
     pub fn has_heard_leader(&self, within: Duration) -> bool {
-        self.group.leader.is_alone() || self.group.leader.has_heard(within)
+        self.group.leader.is_alone() || self.contact().has_heard(within)
     }
 }

@@ -21,6 +21,8 @@ pub(crate) struct Contact {
     leader: AtomicU64,
     /// The last sample that found a leader.
     seen: Mutex<Option<Instant>>,
+    /// The last sign of a quorum that a tick has found, under any leader.
+    heard: Mutex<Option<Instant>>,
     /// The time since the last sign of a quorum. It grows by ticks, so a pause of this process does not count.
     silence_ms: AtomicU64,
     /// This node has lost its majority as the leader, and has found no quorum since.
@@ -29,8 +31,8 @@ pub(crate) struct Contact {
 
 impl Contact {
     pub(crate) fn new(tracker: Arc<LeaderTracker>) -> Contact {
-        let (leader, seen, silence_ms, has_lost_majority) = Default::default();
-        Contact { tracker, leader, seen, silence_ms, has_lost_majority }
+        let (leader, seen, heard, silence_ms, has_lost_majority) = Default::default();
+        Contact { tracker, leader, seen, heard, silence_ms, has_lost_majority }
     }
 
     /// Lets one [`CONTACT_INTERVAL`] pass.
@@ -62,6 +64,12 @@ impl Contact {
         *self.seen.lock()
     }
 
+    /// Whether this node leads with a quorum, or has heard a leader within this time. An election does not end that.
+    pub(crate) fn has_heard(&self, within: Duration) -> bool {
+        self.tracker.has_heard(within)
+            || self.tracker.is_between_leaders() && self.heard.lock().is_some_and(|at| at.elapsed() < within)
+    }
+
     /// Whether this node has lost its majority as the leader, or has had no leader for at least this long and for longer
     /// than an election takes. The return of a quorum shows at once.
     pub(crate) fn is_lost_for(&self, duration: Duration) -> bool {
@@ -77,7 +85,11 @@ impl Contact {
     }
 
     fn measure_silence(&self, passed: Duration) {
-        let at_most_ms = self.tracker.quorum_heard().map_or(u64::MAX, |at| at.elapsed().as_millis() as u64);
+        let heard = self.tracker.quorum_heard();
+        if heard.is_some() {
+            *self.heard.lock() = heard;
+        }
+        let at_most_ms = heard.map_or(u64::MAX, |at| at.elapsed().as_millis() as u64);
         self.silence_ms.fetch_add(passed.as_millis() as u64, Relaxed);
         let silence_ms = self.silence_ms.fetch_min(at_most_ms, Relaxed).min(at_most_ms);
         if Duration::from_millis(silence_ms) < self.tracker.majority_timeout() {

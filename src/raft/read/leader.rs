@@ -109,13 +109,19 @@ impl LeaderTracker {
     }
 
     /// Whether this node leads with a quorum, or has heard its leader within this time.
-    pub(crate) fn has_heard(&self, within: Duration) -> bool {
+    pub(super) fn has_heard(&self, within: Duration) -> bool {
         if self.batcher.term().is_some() {
             return self.live_leader().is_some();
         }
         let leader = self.raft.server_metrics().borrow_watched().current_leader;
         let heard = leader.and_then(|leader| self.roster.last_heard(leader));
         heard.is_some_and(|heard| heard.elapsed() < within) && !self.roster.quorum_lost()
+    }
+
+    /// Whether an election is under way, or this node has won it and has not begun its term.
+    pub(super) fn is_between_leaders(&self) -> bool {
+        let leader = self.raft.server_metrics().borrow_watched().current_leader;
+        self.batcher.term().is_none() && leader.is_none_or(|leader| leader == self.node)
     }
 
     fn is_heard(&self, leader: u64) -> bool {
