@@ -11,7 +11,9 @@ use std::sync::Arc;
 use rustix::fs::{Access, access};
 
 use super::first_admin::FirstAdmin;
+use super::follow::read_settings;
 use crate::clock::SystemClock;
+use crate::config::SettingsFile;
 use crate::config::{Config, Loaded, read_users};
 use crate::disk::{Disk, Real};
 use crate::model::ShardId;
@@ -51,6 +53,10 @@ pub(crate) fn check(loaded: &Loaded) -> Result<(), Rejection> {
         let read = read_users(&Real, directory)
             .and_then(|users| users.into_values().try_for_each(|user| user.map(drop)));
         read.map_err(|reason| ("auth.users_dir", reason))?;
+    }
+    if let Some(path) = &extras.settings_file {
+        let parsed = read_settings(path).and_then(|bytes| SettingsFile::parse(path, &bytes));
+        parsed.map_err(|reason| ("cluster.settings_file", reason))?;
     }
     check_data_dir(&disk, &config.data_dir).map_err(|reason| ("data.dir", reason))?;
     check_listeners(config)

@@ -1,4 +1,4 @@
-//! Decides which flags of `redis-server` a start applies to the settings of its cluster.
+//! Decides which flags of `redis-server`, or which values of a followed file, a node applies to the settings of its cluster.
 //!
 //! The members of a cluster share their settings, but each has its own flags. A member therefore applies only the flags
 //! that have changed since its last start. Otherwise any restart would undo the change of an admin.
@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use super::setup::Setup;
 use crate::disk::Real;
-use crate::model::{Assignment, SettingsChange};
+use crate::model::{Assignment, SettingsChange, Storage};
 use crate::raft::Notes;
 
 /// Values by the labels of their settings.
@@ -25,6 +25,32 @@ pub(super) fn is_due(setup: &Setup, applied: &Record, (setting, value): &Assignm
     setup.is_single_redis() || applied.get(setting.label()) != Some(&value.to_string())
 }
 
+/// Divides the assignments into those that are due, and the others.
+pub(super) fn split_due(
+    all: &[Assignment],
+    has_changed: impl Fn(&Assignment) -> bool,
+) -> (Vec<Assignment>, Vec<Assignment>) {
+    // A change of `redeliver-pops` clears the prefixes.
+    let clears_prefixes =
+        all.iter().any(|flag| matches!(flag.0.storage, Storage::Redelivery) && has_changed(flag));
+    all.iter().cloned().partition(|flag| {
+        has_changed(flag) || clears_prefixes && matches!(flag.0.storage, Storage::RedeliveryPrefixes)
+    })
+}
+
 pub(super) fn record<'a>(flags: impl Iterator<Item = &'a Assignment>) -> Record {
     flags.map(|(setting, value)| (setting.label().to_owned(), value.to_string())).collect()
+}
+
+/// The record of the followed files. Call this before the node opens: one that rejoins as a new member moves its files
+/// aside. Blocks.
+pub(super) fn last_record(setup: &Setup) -> Record {
+    let notes = Notes::new(Arc::new(Real), &setup.config.data_dir);
+    // After a rollback, the jobs of the older chart have changed the settings, so the record says nothing about the cluster.
+    if setup.extras.settings_file.is_some() && notes.were_passed_over() {
+        // The first look at the files writes the record again.
+        _ = notes.save_flags(Record::new());
+        return Record::new();
+    }
+    notes.flags().unwrap_or_default()
 }

@@ -20,7 +20,7 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
 #[derive(Clone)]
 pub(super) struct FirstAdmin {
-    name: String,
+    pub(super) name: String,
     /// Without a file, the password is in [`VARIABLE`].
     file: Option<PathBuf>,
 }
@@ -79,10 +79,13 @@ impl FirstAdmin {
     }
 
     async fn attempt(&self, kv: &Kv) -> Result<(), String> {
-        let admin = self.clone();
-        let read = spawn_blocking(move || admin.password());
-        let password = read.await.map_err(|panic| panic.to_string())??;
+        let password = self.read_password().await?;
         kv.accounts.begin_with_admin(&self.name, password).await.map_err(|error| error.to_string())
+    }
+
+    pub(super) async fn read_password(&self) -> Result<Hidden<String>, String> {
+        let admin = self.clone();
+        spawn_blocking(move || admin.password()).await.map_err(|panic| panic.to_string())?
     }
 }
 

@@ -18,6 +18,7 @@ mod check;
 mod due_flags;
 mod error;
 mod first_admin;
+mod follow;
 mod listeners;
 mod memory;
 mod notes;

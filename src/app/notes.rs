@@ -3,29 +3,55 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::due_flags::{Record, is_due, record};
+use super::due_flags::{Record, is_due, record, split_due};
 use super::open::Opened;
 use super::retry::settle;
 use super::setup::Setup;
 use crate::boxed::spawn_blocking;
 use crate::clock::ticks;
 use crate::disk::Real;
-use crate::model::{Assignment, Storage};
-use crate::raft::{FIRST_NODE, Node, Notes};
+use crate::model::Assignment;
+use crate::raft::{Node, Notes};
 use crate::service::Kv;
 
 /// How often the limit of the store is compared with its note.
 const LIMIT_INTERVAL: Duration = Duration::from_secs(1);
 
+/// The copy of a record in the data directory.
+pub(super) struct SavedRecord {
+    notes: Notes,
+    record: Option<Record>,
+}
+
+impl SavedRecord {
+    pub(super) fn read(setup: &Setup) -> SavedRecord {
+        let notes = Notes::new(Arc::new(Real), &setup.config.data_dir);
+        SavedRecord { record: notes.flags(), notes }
+    }
+
+    /// Writes the record unless the copy equals it.
+    pub(super) async fn update(&mut self, record: &Record) -> Result<(), String> {
+        if self.record.as_ref() == Some(record) {
+            return Ok(());
+        }
+        let notes = self.notes.clone();
+        let copy = record.clone();
+        let saved =
+            spawn_blocking(move || notes.save_flags(copy)).await.map_err(|panic| panic.to_string())?;
+        saved.map_err(|error| format!("flags.json: {error}"))?;
+        self.record = Some(record.clone());
+        Ok(())
+    }
+}
+
 /// The cluster settings in the flags and directives of `redis-server`.
 pub(super) struct Flags {
-    notes: Notes,
     /// Those that this start applies, and the others.
     due: Vec<Assignment>,
     skipped: Vec<Assignment>,
-    /// The value that each flag had when it was last applied, and the copy of that in the directory.
+    /// The value that each flag had when it was last applied.
     applied: Record,
-    saved: Option<Record>,
+    saved: SavedRecord,
 }
 
 impl Flags {
@@ -33,24 +59,17 @@ impl Flags {
     pub(super) fn new(opened: &Opened) -> Option<Flags> {
         let setup = &opened.setup;
         let all = &setup.redis.as_ref()?.assignments;
-        let notes = Notes::new(Arc::new(Real), &setup.config.data_dir);
-        let saved = notes.flags();
-        let is_founder =
-            !setup.is_single_redis() && opened.is_new && opened.node.status().node.0 == FIRST_NODE;
-        let mut applied = match &saved {
+        let saved = SavedRecord::read(setup);
+        let mut applied = match &saved.record {
             Some(saved) => saved.clone(),
-            None if is_founder => begin_record(opened, all, &notes),
+            None if !setup.is_single_redis() && opened.is_founder() => {
+                begin_record(opened, all, &saved.notes)
+            }
             None => record(all.iter()),
         };
         applied.retain(|label, _| all.iter().any(|(setting, _)| setting.label() == label));
-        let has_changed = |flag: &Assignment| is_due(setup, &applied, flag);
-        // A change of `redeliver-pops` clears the prefixes.
-        let clears_prefixes =
-            all.iter().any(|flag| matches!(flag.0.storage, Storage::Redelivery) && has_changed(flag));
-        let (due, skipped) = all.iter().cloned().partition(|flag| {
-            has_changed(flag) || clears_prefixes && matches!(flag.0.storage, Storage::RedeliveryPrefixes)
-        });
-        Some(Flags { notes, due, skipped, applied, saved })
+        let (due, skipped) = split_due(all, |flag| is_due(setup, &applied, flag));
+        Some(Flags { due, skipped, applied, saved })
     }
 
     /// Stores the flags that are due, and records that. A repeat does only the rest. Waits for a quorum.
@@ -70,7 +89,7 @@ impl Flags {
             }
         }
         self.log_skipped(kv);
-        result.and(self.save().await)
+        result.and(self.saved.update(&self.applied).await)
     }
 
     /// Names the limits that the cluster has instead of the flags.
@@ -88,26 +107,13 @@ impl Flags {
             }
         }
     }
-
-    async fn save(&mut self) -> Result<(), String> {
-        if self.saved.as_ref() == Some(&self.applied) {
-            return Ok(());
-        }
-        let notes = self.notes.clone();
-        let applied = self.applied.clone();
-        let saved =
-            spawn_blocking(move || notes.save_flags(applied)).await.map_err(|panic| panic.to_string())?;
-        saved.map_err(|error| format!("flags.json: {error}"))?;
-        self.saved = Some(self.applied.clone());
-        Ok(())
-    }
 }
 
 /// The record of the node that creates a cluster: all its flags are due, also if this start ends before it has a quorum.
 /// A backup brings its own limits, and without one the flags have seeded them.
 fn begin_record(opened: &Opened, all: &[Assignment], notes: &Notes) -> Record {
     let first = record(all.iter().filter(|(setting, _)| opened.may_restore && !setting.is_in_registry()));
-    // `Flags::save` reports a directory that takes no note.
+    // `Flags::apply` reports a directory that takes no note.
     _ = notes.save_flags(first.clone());
     first
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
-use super::due_flags::due_limits;
+use super::due_flags::{Record, due_limits, last_record};
 use super::error::Error;
 use super::first_admin::FirstAdmin;
 use super::redis::{Process, TemporaryDir};
@@ -17,7 +17,7 @@ use crate::clock::SystemClock;
 use crate::config::{RedisServer, place_sizing};
 use crate::disk::Real;
 use crate::model::Level;
-use crate::raft::{self, Node, OpenError, Options, Restore};
+use crate::raft::{self, FIRST_NODE, Node, OpenError, Options, Restore};
 use crate::redis_files::{Folder, Role, Start};
 
 /// How long `redis-server` waits for a directory that is locked. The server before it may still be stopping.
@@ -30,10 +30,19 @@ pub(super) struct Opened {
     pub(super) is_new: bool,
     /// Whether a first start begins with a backup, if there is one.
     pub(super) may_restore: bool,
+    /// What the last run has applied of the files that it followed.
+    pub(super) followed: Record,
     /// With the data directory that is in use.
     pub(super) setup: Setup,
     pub(super) redis: Option<Arc<Process>>,
     _temporary: Option<TemporaryDir>,
+}
+
+impl Opened {
+    /// Whether this start has created the cluster.
+    pub(super) fn is_founder(&self) -> bool {
+        self.is_new && self.node.status().node.0 == FIRST_NODE
+    }
 }
 
 /// Call this on the runtime of raft.
@@ -46,9 +55,10 @@ pub(super) async fn open(mut setup: Setup) -> Result<Opened, Error> {
     }
     let Some(server) = setup.redis.clone() else {
         let is_new = is_first_start(&setup);
+        let followed = blocking(&setup, |setup| Ok(last_record(setup))).await?;
         let node = open_node(&setup, None).await?;
         let may_restore = setup.config.restore_from.is_some();
-        return Ok(Opened { node, is_new, may_restore, setup, redis: None, _temporary: None });
+        return Ok(Opened { node, is_new, may_restore, followed, setup, redis: None, _temporary: None });
     };
     let deadline = Instant::now() + LOCK_TIMEOUT;
     let error = loop {
@@ -78,7 +88,15 @@ async fn open_redis(setup: &Setup, server: &RedisServer) -> Result<Opened, Error
     let opened = open_node(setup, prepared.seed.clone()).await;
     let (node, saver) = blocking(setup, move |_| Ok(start.finish(prepared, opened)?)).await?;
     let redis = Some(Process::new(server.clone(), saver));
-    Ok(Opened { node, is_new, may_restore, setup: setup.clone(), redis, _temporary: None })
+    Ok(Opened {
+        node,
+        is_new,
+        may_restore,
+        followed: Record::new(),
+        setup: setup.clone(),
+        redis,
+        _temporary: None,
+    })
 }
 
 fn start(setup @ Setup { config, extras, .. }: &Setup, server: &RedisServer) -> Start {

@@ -11,6 +11,7 @@ use std::time::Duration;
 use tokio::time::sleep;
 
 use super::first_admin::FirstAdmin;
+use super::follow::Followed;
 use super::notes::Flags;
 use super::open::Opened;
 use super::retry::settle;
@@ -32,6 +33,7 @@ pub(super) struct Provision {
     flags: Option<Flags>,
     /// The settings of a new cluster. The cluster of a `redis-server` is older: it begins as a single server.
     seeds: Vec<RegistryChange>,
+    followed: Option<Followed>,
     users_dir: Option<PathBuf>,
     applied: BTreeMap<String, Rules>,
     errors: BTreeSet<String>,
@@ -51,11 +53,13 @@ impl Provision {
         if let Some(redis) = redis {
             kv.accounts.configure_users(redis.password.clone(), redis.users.clone());
         }
-        gate.set_preparing(redis.is_some() || is_new && extras.users_dir.is_some());
+        let followed = Followed::new(opened);
+        gate.set_preparing(redis.is_some() || followed.is_some() || is_new && extras.users_dir.is_some());
         Provision {
             admin,
             flags: Flags::new(opened),
             seeds: if config.peer.listen.is_some() { extras.raft.registry.clone() } else { Vec::new() },
+            followed,
             users_dir: extras.users_dir.clone(),
             applied: BTreeMap::new(),
             errors: BTreeSet::new(),
@@ -77,6 +81,9 @@ impl Provision {
                 errors.insert(error);
                 self.flags = Some(flags);
             }
+        }
+        if let Some(followed) = &mut self.followed {
+            followed.apply(kv).await;
         }
         if let Some(directory) = self.users_dir.clone() {
             errors.extend(
@@ -100,7 +107,7 @@ impl Provision {
         let follow = async {
             while let Ok(kv) = gate.kv() {
                 self.apply(&gate, kv).await;
-                if self.users_dir.is_none() && self.errors.is_empty() {
+                if self.users_dir.is_none() && self.followed.is_none() && self.errors.is_empty() {
                     break;
                 }
                 sleep(POLL_INTERVAL).await;

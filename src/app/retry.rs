@@ -2,11 +2,14 @@
 
 use std::time::Duration;
 
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 
-use crate::service::{Code, Error};
+use crate::model::Principal;
+use crate::service::{Code, Consistency, Error, Kv};
 
 const RETRY_DELAY: Duration = Duration::from_millis(100);
+
+const BRIEF_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A conflict that outlasts so many retries is no race with another member.
 const MAX_CONFLICTS: usize = 2;
@@ -28,4 +31,17 @@ pub(super) async fn settle<T, F: Future<Output = Result<T, Error>>>(
         }
         sleep(RETRY_DELAY).await;
     }
+}
+
+/// As [`settle`], for a step that must not keep the node unready while another shard is down.
+pub(super) async fn settle_briefly<T, F: Future<Output = Result<T, Error>>>(
+    step: impl Fn() -> F,
+) -> Result<T, String> {
+    let late = |_| Err("the cluster, or one of its shards, has not responded in time".to_owned());
+    timeout(BRIEF_TIMEOUT, settle(step)).await.unwrap_or_else(late)
+}
+
+/// Waits until this node has all that its cluster has acknowledged.
+pub(super) async fn await_quorum(kv: &Kv) -> Result<(), String> {
+    settle(|| kv.access.settle(&Principal::Node, Consistency::Linearizable)).await.map(drop)
 }

@@ -137,6 +137,7 @@ fn report_limits(Setup { config, extras, redis, .. }: &Setup, node: &Node) {
         ![store.max_value_bytes, MAX_LONG_VALUE_BYTES].contains(&seed.max_value_bytes);
     let has_other_limits = (store.max_bytes, store.max_keys) != (seed.max_bytes, seed.max_keys);
     if redis.is_none()
+        && extras.settings_file.is_none()
         && (has_other_limits || has_other_value_limit || node.eviction_policy() != extras.raft.policy)
     {
         tracing::warn!(
@@ -149,7 +150,8 @@ fn report_limits(Setup { config, extras, redis, .. }: &Setup, node: &Node) {
     }
     let Some(limit) = extras.raft.sizing.container_bytes else { return };
     let most = extras.raft.sizing.advised_store_bytes();
-    if store.max_bytes == 0 {
+    // The limit of a settings file comes with the quorum.
+    if store.max_bytes == 0 && extras.settings_file.is_none() {
         tracing::warn!(
             limit_bytes = limit,
             "memory is limited by a control group, and store.max_bytes is not set"

@@ -24,7 +24,9 @@ pub(crate) struct Extras {
     pub(crate) unix_socket: Option<PathBuf>,
     pub(crate) unix_socket_mode: u16,
     pub(crate) admin_name: String,
+    pub(crate) follows_admin_password: bool,
     pub(crate) users_dir: Option<PathBuf>,
+    pub(crate) settings_file: Option<PathBuf>,
     pub(crate) backup: Option<BackupSchedule>,
     /// The memory limit of the container, for a process that cannot see it.
     pub(crate) memory_bytes: Option<u64>,
@@ -48,7 +50,9 @@ impl Extras {
             unix_socket_mode: mode
                 .ok_or_else(|| invalid("resp.unix_socket_mode", "expected octal digits, such as 660"))?,
             admin_name: raw.auth.admin_name.clone(),
+            follows_admin_password: raw.auth.follow_admin_password,
             users_dir: path(&raw.auth.users_dir),
+            settings_file: path(&raw.cluster.settings_file),
             backup: schedule_of(&raw.backup)?,
             memory_bytes: memory_of(raw.runtime.memory_bytes.0)?,
             resp: resp::Extras {

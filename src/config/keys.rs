@@ -260,6 +260,11 @@ const AFTER_STORE: &[Key] = &[
         "",
         "File of shared cluster secrets, one per line; a node sends the first and accepts all; required unless `peer.listen` is loopback",
     ),
+    key(
+        "cluster.settings_file",
+        "",
+        "TOML file with cluster settings under the keys of `store.*`; the node applies each change of it to the running cluster",
+    ),
     key("cluster.role", "voter", "`voter`, or `learner` for a non-voting read replica"),
     key(
         "cluster.rejoin",
@@ -430,6 +435,11 @@ const AFTER_STORE: &[Key] = &[
         "auth.admin_password_file",
         "",
         "Password file of the initial admin; if empty, no admin is created (see `kvorum user add`)",
+    ),
+    key(
+        "auth.follow_admin_password",
+        "false",
+        "Give the existing admin each later change of `auth.admin_password_file` or `KVORUM_ADMIN_PASSWORD`",
     ),
     key(
         "auth.users_dir",

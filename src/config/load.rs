@@ -201,9 +201,13 @@ fn bad_value(error: &ConfigError, in_force: &BTreeMap<&'static str, (Value, Orig
 
 fn from_file(path: &Path, disk: &dyn Disk) -> Result<Vec<Found>, Error> {
     let unreadable = |source| Error::Unreadable { path: path.to_owned(), source };
-    let bytes = text::read(disk, path).map_err(unreadable)?;
+    from_toml(path, &text::read(disk, path).map_err(unreadable)?)
+}
+
+/// The values in the contents of a file. The key of a section is joined to the section's name by a dot.
+pub(super) fn from_toml(path: &Path, bytes: &[u8]) -> Result<Vec<Found>, Error> {
     let malformed = |reason: String| Error::Malformed { path: path.to_owned(), reason };
-    let text = text::decode(&bytes).map_err(malformed)?;
+    let text = text::decode(bytes).map_err(malformed)?;
     let table = File::from_str(&text, FileFormat::Toml).collect().map_err(|error| match error {
         ConfigError::FileParse { cause, .. } => {
             let reason = without_excerpt(&cause.to_string());
@@ -256,6 +260,8 @@ fn setting_of(variable: &str) -> Option<(&str, &str)> {
     match variable {
         "KVORUM_ALLOWED_ORIGINS" => return Some(("http", "allowed_origins")),
         "KVORUM_USERS_DIR" => return Some(("auth", "users_dir")),
+        "KVORUM_FOLLOW_ADMIN_PASSWORD" => return Some(("auth", "follow_admin_password")),
+        "KVORUM_SETTINGS_FILE" => return Some(("cluster", "settings_file")),
         "KVORUM_RESP_ADVERTISE" => return Some(("resp", "advertise")),
         "KVORUM_EVICTION_RULES" => return Some(("store", "eviction_rules")),
         "KVORUM_REDELIVER_POPS" => return Some(("store", "redeliver_pops")),

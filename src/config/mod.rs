@@ -21,6 +21,7 @@ mod origin;
 mod raw;
 mod redis;
 mod settings;
+mod settings_file;
 mod size;
 mod sizing;
 mod store;
@@ -42,6 +43,7 @@ pub(crate) use redis::{
     is_redis_argument, read_acl_file, read_users,
 };
 pub use settings::{Config, FirstAdmin};
+pub(crate) use settings_file::SettingsFile;
 pub use size::Size;
 pub(crate) use sizing::{available_cores, place_sizing, sized_values};
 pub use threads::Threads;

@@ -131,6 +131,7 @@ pub(super) struct Cluster {
     #[serde(deserialize_with = "list")]
     pub(super) seeds: String,
     pub(super) secret_file: String,
+    pub(super) settings_file: String,
     pub(super) role: String,
     #[serde(deserialize_with = "switch")]
     pub(super) rejoin: bool,
@@ -275,6 +276,8 @@ pub(super) struct Auth {
     pub(super) registered_role: String,
     pub(super) admin_name: String,
     pub(super) admin_password_file: String,
+    #[serde(deserialize_with = "switch")]
+    pub(super) follow_admin_password: bool,
     pub(super) users_dir: String,
     #[serde(deserialize_with = "whole")]
     pub(super) session_s: u64,

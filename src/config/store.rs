@@ -43,9 +43,7 @@ impl<'de> Visitor<'de> for StoreVisitor {
                 rules = map.next_value::<Rules>()?.0;
                 continue;
             }
-            let key = format!("store.{name}");
-            let setting = SETTINGS.iter().find(|setting| setting.seed.is_some_and(|seed| seed.key == key));
-            let setting = setting.ok_or_else(|| Error::unknown_field(&name, &[]))?;
+            let setting = setting_of(&name).ok_or_else(|| Error::unknown_field(&name, &[]))?;
             assignments.push((setting, map.next_value_seed(ValueOf(setting))?));
         }
         let (change, policy) = SettingsChange::of(&assignments);
@@ -66,6 +64,12 @@ impl<'de> Visitor<'de> for StoreVisitor {
     }
 }
 
+/// The setting with this key in the section.
+pub(super) fn setting_of(name: &str) -> Option<&'static Setting> {
+    let key = format!("store.{name}");
+    SETTINGS.iter().find(|setting| setting.seed.is_some_and(|seed| seed.key == key))
+}
+
 struct Rules(EvictionRules);
 
 impl<'de> Deserialize<'de> for Rules {
@@ -74,7 +78,7 @@ impl<'de> Deserialize<'de> for Rules {
     }
 }
 
-struct ValueOf(&'static Setting);
+pub(super) struct ValueOf(pub(super) &'static Setting);
 
 impl<'de> DeserializeSeed<'de> for ValueOf {
     type Value = SettingValue;

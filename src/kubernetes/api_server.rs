@@ -55,9 +55,17 @@ impl ApiServer {
     /// # Errors
     /// The API server gives no clear answer.
     pub async fn is_surplus(&self, pod: &Pod, may_all_go: bool) -> Result<bool, String> {
+        pod.is_surplus(&self.stateful_set(pod).await?, may_all_go)
+    }
+
+    /// The uid of a pod's StatefulSet. An upgrade keeps it, and a reinstall does not.
+    pub(crate) async fn stateful_set_uid(&self, pod: &Pod) -> Option<String> {
+        Some(self.stateful_set(pod).await.ok()?["metadata"]["uid"].as_str()?.to_owned())
+    }
+
+    async fn stateful_set(&self, pod: &Pod) -> Result<Value, String> {
         let path = format!("/apis/apps/v1/namespaces/{}/statefulsets/{}", self.namespace()?, pod.set);
-        let set = self.call(Request::builder().method(Method::GET), &path, String::new()).await?;
-        pod.is_surplus(&set, may_all_go)
+        self.call(Request::builder().method(Method::GET), &path, String::new()).await
     }
 
     /// Gives a pod a label.

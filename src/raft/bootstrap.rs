@@ -22,7 +22,7 @@ use std::time::Duration;
 use tokio::sync::OnceCell;
 use tokio::time::{Instant, sleep};
 
-use super::error::OpenError;
+use super::error::{ClusterError, OpenError};
 use super::member::Member;
 use crate::boxed::{join_all, spawn_blocking};
 use crate::model::Level;
@@ -49,6 +49,9 @@ const REPORT_INTERVAL: Duration = Duration::from_secs(10);
 
 const WRONG_SECRET: &str =
     "it rejects the secret of this node; cluster.secret_file must match on all members";
+
+const NO_QUORUM_ADVICE: &str = "if a majority has lost its data, no node is ever admitted: delete all pods of a cache \
+                                without volumes to start it empty, or follow `Lost quorum` in the runbooks";
 
 /// A node's introduction to its peers.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -221,7 +224,15 @@ impl Formation {
             // The text of a connection error may differ with each attempt, so it does not count as a change.
             let state = (missing, has_wrong_secret);
             if report <= Instant::now() || state != reported {
-                tracing::info!(waiting = state.0, errors, "this node is not a member of a cluster yet");
+                let lacks_quorum =
+                    state == reported && state.0.ends_with(&ClusterError::NoLeader.to_string());
+                let advice = lacks_quorum.then_some(NO_QUORUM_ADVICE);
+                tracing::info!(
+                    waiting = state.0,
+                    errors,
+                    advice,
+                    "this node is not a member of a cluster yet"
+                );
                 (report, reported) = (Instant::now() + REPORT_INTERVAL, state);
             }
             sleep(SEED_POLL_INTERVAL).await;

@@ -83,3 +83,4 @@ pub use crate::store::cost as entry_bytes;
 
 #[cfg(test)]
 mod tests;
+pub(crate) use cluster::NOT_APPLIED;

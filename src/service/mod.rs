@@ -105,3 +105,5 @@ pub use crate::raft::{
     Cluster, Compaction, Consistency, Gone, MemberStatus, Read, Reply, Status, StoreStatus, Taken,
     entry_bytes,
 };
+pub(crate) use accounts::AdminPassword;
+pub(crate) use cluster::StoreLimits;

@@ -72,6 +72,28 @@ pub(crate) fn latency(time_us: u64) -> String {
     format!("{:.decimals$} ms", time_us as f64 / 1_000.0)
 }
 
+/// A count with its digits in groups of three: 1,000,000.
+pub(crate) fn grouped(count: u64) -> String {
+    let digits = count.to_string();
+    let mut text = String::new();
+    for (at, digit) in digits.chars().enumerate() {
+        if at > 0 && (digits.len() - at).is_multiple_of(3) {
+            text.push(',');
+        }
+        text.push(digit);
+    }
+    text
+}
+
+/// Bytes, in the largest unit that gives at least 1.
+pub(crate) fn readable_bytes(bytes: u64) -> String {
+    const UNITS: [(&str, u64); 4] = [("TiB", 1 << 40), ("GiB", 1 << 30), ("MiB", 1 << 20), ("KiB", 1 << 10)];
+    match UNITS.iter().find(|(_, unit)| bytes >= *unit) {
+        Some((name, unit)) => format!("{:.1} {name}", bytes as f64 / *unit as f64),
+        None => format!("{bytes} bytes"),
+    }
+}
+
 /// Quotes text unless it has only letters, digits and the characters of `plain`.
 fn quoted(text: &str, plain: &str) -> String {
     let is_plain = text.chars().all(|c| c.is_ascii_alphanumeric() || plain.contains(c));

@@ -10,7 +10,7 @@ mod file;
 mod size;
 mod variable;
 
-pub(crate) use display::{UndoCommand, latency, redact, shell_quoted, shell_word};
+pub(crate) use display::{UndoCommand, grouped, latency, readable_bytes, redact, shell_quoted, shell_word};
 pub(crate) use file::{BOM, decode, normalize, password, read, token};
 pub(crate) use size::parse_size;
 pub(crate) use variable::{trim, trim_path};

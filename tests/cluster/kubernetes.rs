@@ -15,9 +15,11 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::{ServerConfig, ServerConnection, StreamOwned};
 use tokio::runtime::Runtime;
 
+use crate::followed::{Followers, await_unapplied, fill};
 use crate::harness::PATIENCE;
 use crate::harness::authority::Authority;
-use crate::harness::cluster::Cluster;
+use crate::harness::cluster::{Cluster, await_ready, keys};
+use crate::harness::wait_for_value;
 
 const SET: &str = r#"{"metadata":{"name":"kv"},"spec":{"replicas":3}}"#;
 
@@ -143,4 +145,37 @@ fn the_label_of_the_leader_is_repeated() {
         assert!(request.starts_with("PATCH /api/v1/namespaces/shop/pods/kv-0 "), "{request}");
         assert!(request.ends_with(r#"{"kvorum-leader":"true"}}}"#), "{request}");
     }
+}
+
+/// Goal: a lower limit that a start finds evicts under the same StatefulSet, and not under a new one.
+#[test]
+fn a_node_tells_an_upgrade_from_a_reinstall() {
+    const FIRST: (&str, &str) = ("200 OK", r#"{"metadata":{"uid":"first"}}"#);
+    let directory = tempfile::tempdir().expect("a directory");
+    let (port, _requests) =
+        server(directory.path(), &[FIRST, FIRST, ("200 OK", r#"{"metadata":{"uid":"second"}}"#)]);
+    let places = Followers(
+        Cluster::of(1, 0)
+            .with("peer.advertise", "kv-0.kv-headless.shop.svc:7000")
+            .with("kubernetes.leave", "true")
+            .with("kubernetes.account_dir", &directory.path().display().to_string()),
+    );
+    let mut variables = places.variables(0);
+    variables.push(("KUBERNETES_SERVICE_HOST", "127.0.0.1".to_owned()));
+    variables.push(("KUBERNETES_SERVICE_PORT", port.to_string()));
+    let start = |max_keys: u64| {
+        places.write(0, "settings", &format!("keep_keys = true\nmax_keys = {max_keys}"));
+        let node = places.0.try_begin_with(0, &variables).join().expect("no panic").expect("it starts");
+        await_ready(&node);
+        node
+    };
+    let node = start(10);
+    fill(&node, 5);
+    node.terminate();
+    let node = start(3);
+    wait_for_value("the limit of the upgrade", 3, || keys(&node).len());
+    node.terminate();
+    let node = start(1);
+    await_unapplied(&node, "would evict keys");
+    assert_eq!(keys(&node).len(), 3);
 }

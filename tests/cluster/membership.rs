@@ -1,10 +1,14 @@
 //! Goal: the leader carries out the requests of operators, whichever node gets them. It refuses a harmful one
 //! and gives the reason.
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use crate::followed::admin;
 use crate::harness::cluster::{Cluster, cluster, id, leader_of, members, removed, serves, settled};
+use crate::harness::http::Connection;
 use crate::harness::shim::{self, SlowDisk};
+use crate::harness::stop::SetOnDrop;
 use crate::harness::{Node, eventually, program};
 
 fn ids(nodes: &[Node]) -> Vec<u64> {
@@ -73,6 +77,44 @@ fn what_would_take_the_quorum_away_is_refused() {
     // The silent one may go.
     removed(&nodes[1], ids[follower]);
     settled(&nodes[0], 2, 2);
+}
+
+/// Goal: a login stays good through an election, for the commands of an admin and for stale reads.
+#[test]
+fn an_election_rejects_no_request_of_a_user() {
+    let places = Cluster::of(3, 3);
+    let nodes = places.start_all();
+    settled(&nodes[0], 3, 3);
+    assert_eq!(nodes[0].put("/v1/kv/k", b"v").status, 201);
+    let password = places.directory_of("password");
+    std::fs::write(&password, "correct horse").expect("a file");
+    let add = ["user", "add", "ada", "--role", "admin", "--password-file", &password.display().to_string()];
+    assert!(admin(&nodes[0], &add).status.success());
+    let token = admin(&nodes[0], &["token", "create", "test", "--user", "ada"]).stdout;
+    let bearer = format!("Bearer {}", String::from_utf8_lossy(&token).trim());
+    let login = [("Authorization", bearer.as_str()), ("Content-Type", "application/json")];
+    nodes.iter().for_each(|node| assert_eq!(node.send("GET", "/v1/kv/k", &login, b"").status, 200));
+    let is_done = AtomicBool::new(false);
+    std::thread::scope(|scope| {
+        let _done = SetOnDrop(&is_done);
+        for address in nodes.iter().map(Node::address) {
+            let (is_done, login) = (&is_done, &login);
+            scope.spawn(move || {
+                let mut connection = Connection::open(address);
+                while !is_done.load(Ordering::Relaxed) {
+                    let read = connection.send("GET", "/v1/kv/k?consistency=stale", login, b"");
+                    assert_eq!(read.status, 200, "{}", read.json());
+                }
+            });
+        }
+        for _ in 0..10 {
+            nodes[0].send("POST", "/v1/cluster/transfer", &login, b"{}");
+            for node in &nodes {
+                let raised = node.send("POST", "/v1/cluster/level", &login, br#"{"level":1}"#);
+                assert_eq!(raised.status, 200, "{}", raised.json());
+            }
+        }
+    });
 }
 
 #[test]

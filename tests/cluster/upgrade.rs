@@ -6,9 +6,10 @@ use std::process::Command;
 
 use kvorum::model::Level;
 
+use super::followed::{Followers, setting};
 use super::load::{Load, nothing_is_lost};
 use super::shards::rig::{self, HIGH, LOW};
-use crate::harness::cluster::{Cluster, cluster, id, leader_of, one_history, serves, settled};
+use crate::harness::cluster::{Cluster, await_ready, cluster, id, leader_of, one_history, serves, settled};
 use crate::harness::link::Link;
 use crate::harness::{Node, PATIENCE, PROGRAM, eventually};
 
@@ -54,6 +55,27 @@ fn a_cluster_of_the_last_release_upgrades_and_rolls_back() {
     let results = load.stop();
     nodes.iter().for_each(|node| nothing_is_lost(node, &results));
     one_history(&nodes);
+}
+
+/// Goal: the older version may have changed the settings, so the next upgrade applies its whole file again.
+#[test]
+#[ignore = "needs the last release in KVORUM_RELEASED_BIN: `.ci/run full` runs it"]
+fn an_upgrade_after_a_rollback_applies_its_settings() {
+    let released = std::env::var("KVORUM_RELEASED_BIN").expect("the path of the released program");
+    let places = Followers(Cluster::of(1, 1));
+    places.write(0, "settings", "max_keys = 7");
+    for program in [PROGRAM, &released, PROGRAM] {
+        let mut command = Command::new(program);
+        command.envs(places.variables(0));
+        let starting = places.0.try_begin_as(command, places.0.path(0), places.0.peers[0], &[]);
+        let node = starting.join().expect("no panic").expect("it starts");
+        await_ready(&node);
+        assert_eq!(setting(&node, "max_keys"), 7);
+        if program == released {
+            assert!(node.client(&["cluster", "settings", "--max-keys=9"]).status.success());
+        }
+        assert_eq!(node.terminate().status, Some(0));
+    }
 }
 
 /// Goal: commands that depend on values work on every node under every leader of a mixed cluster, and after the

@@ -61,6 +61,9 @@ pub(crate) struct ClusterSettings {
     /// Change nothing if the new settings would evict keys, or leave the policy noeviction
     #[arg(long, env = "KVORUM_KEEP_KEYS", value_parser = BoolishValueParser::new())]
     pub(crate) keep_keys: bool,
+    /// Change nothing, and fail unless the cluster has these settings and its members have applied their files
+    #[arg(long)]
+    pub(crate) check: bool,
     #[command(flatten)]
     pub(crate) server: Server,
 }
@@ -87,6 +90,9 @@ pub(crate) enum Lifecycle {
         /// Stop waiting after this many seconds (lifecycle.wait_s)
         #[arg(long, value_name = "S")]
         wait_s: Option<u64>,
+        /// Wait up to this many seconds instead, as long as the leader rejects the stop
+        #[arg(long, env = "KVORUM_QUORUM_WAIT_S", value_name = "S", default_value_t = 0)]
+        quorum_wait_s: u64,
         /// Use this URL instead of the socket in the data directory
         #[arg(long, env = "KVORUM_URL", value_name = "URL")]
         url: Option<String>,

@@ -5,25 +5,33 @@ use serde_json::{Map, Value};
 use crate::cli::arguments::cluster::ClusterSettings;
 use crate::cli::client::http::document;
 use crate::cli::exit::{Exit, Failure};
-use crate::cli::terminal::figures::{Unit, member_warnings, shown, text};
+use crate::cli::terminal::figures::{member_warnings, text};
 use crate::cli::terminal::output;
 use crate::model::Policy;
+use crate::raft::NOT_APPLIED;
+use crate::service::StoreLimits;
 
 const PATH: &str = "/v1/cluster/settings";
 
-pub(super) fn run(ClusterSettings { change, keep_keys, server }: &ClusterSettings) -> Result<Exit, Failure> {
+pub(super) fn run(arguments: &ClusterSettings) -> Result<Exit, Failure> {
+    let ClusterSettings { change, keep_keys, check, server } = arguments;
     let get = |path| document(server, "GET", path, None);
-    if *keep_keys && let Some(loss) = loss(&get(PATH)?, &change.0, &get("/v1/stats")?["store"]) {
+    if *keep_keys
+        && !check
+        && let Some(loss) = loss(&get(PATH)?, &change.0, &get("/v1/stats")?["store"])
+    {
         let advice = "give the settings that the cluster has, or leave out --keep-keys; with Helm, set the values `store.*` \
                       or settingsJob.allowEviction=true";
         return Err(Failure::new(Exit::Precondition, format!("nothing has changed: {loss}: {advice}")));
     }
-    let now = match change.0.is_empty() {
+    let now = match change.0.is_empty() || *check {
         true => get(PATH)?,
         false => document(server, "PUT", PATH, Some(&Value::Object(change.0.clone())))?,
     };
-    // The limit is set, so a failure of this request is no failure of the command.
-    if change.0.contains_key("max_bytes")
+    if *check {
+        expect_settings(&now, &change.0, &get("/v1/cluster")?)?;
+    } else if change.0.contains_key("max_bytes")
+        // The limit is set, so a failure of this request is no failure of the command.
         && let Ok(cluster) = get("/v1/cluster")
     {
         member_warnings(&cluster).for_each(|warning| output::notice(&format!("warning: {warning}")));
@@ -35,33 +43,36 @@ pub(super) fn run(ClusterSettings { change, keep_keys, server }: &ClusterSetting
     output::table(&rows.collect::<Vec<_>>())
 }
 
+/// Fails unless the cluster has the `wanted` settings, and all its members have applied their files.
+fn expect_settings(now: &Value, wanted: &Map<String, Value>, cluster: &Value) -> Result<(), Failure> {
+    let is_same = |name: &str, value: &Value| match policy(value) {
+        Some(chosen) if name == "eviction" => policy(&now[name]) == Some(chosen),
+        _ => now[name] == *value,
+    };
+    let differences = wanted
+        .iter()
+        .filter(|(name, value)| !is_same(name, value))
+        .map(|(name, value)| format!("the cluster has {name} {}, not {}", text(&now[name]), text(value)));
+    let warnings = member_warnings(cluster).filter(|warning| warning.contains(NOT_APPLIED));
+    let faults = Vec::from_iter(differences.chain(warnings));
+    if faults.is_empty() { Ok(()) } else { Err(Failure::new(Exit::Precondition, faults.join("\n"))) }
+}
+
+fn policy(value: &Value) -> Option<Policy> {
+    Policy::parse(value.as_str()?).ok()
+}
+
 /// How a change of the `old` settings endangers the keys of a store, if it does.
 fn loss(old: &Value, change: &Map<String, Value>, store: &Value) -> Option<String> {
-    let new = |name: &str| change.get(name).unwrap_or(&old[name]);
-    let policy = |value: &Value| Policy::parse(value.as_str()?).ok();
-    let [old_policy, new_policy] = [&old["eviction"], new("eviction")].map(policy);
-    if new_policy == Some(Policy::NoEviction) {
-        return None;
-    }
-    if old_policy == Some(Policy::NoEviction) {
-        return Some(format!(
-            "the cluster has the policy noeviction, and {} would let it evict",
-            new_policy?.name()
-        ));
-    }
-    [("bytes", Unit::Bytes), ("keys", Unit::Count)].into_iter().find_map(|(figure, unit)| {
-        let name = format!("max_{figure}");
-        // A store may stay above a limit that it has already.
-        let is_new = new(&name) != &old[&name] || new_policy != old_policy;
-        let limit = new(&name).as_u64().filter(|limit| *limit > 0 && is_new)?;
-        (store[figure].as_u64()? > limit).then(|| {
-            format!(
-                "a {name} of {} would evict keys, because the store has {}",
-                shown(new(&name), unit),
-                shown(&store[figure], unit)
-            )
+    let limits = |change: &Map<String, Value>| {
+        let value = |name: &str| change.get(name).unwrap_or(&old[name]);
+        Some(StoreLimits {
+            max_bytes: value("max_bytes").as_u64()?,
+            max_keys: value("max_keys").as_u64()?,
+            policy: policy(value("eviction"))?,
         })
-    })
+    };
+    limits(&Map::new())?.loss(limits(change)?, store["bytes"].as_u64()?, store["keys"].as_u64()?)
 }
 
 #[cfg(test)]

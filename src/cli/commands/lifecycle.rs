@@ -1,5 +1,6 @@
 //! `lifecycle pre-stop`.
 
+use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::mpsc::{self, RecvTimeoutError};
@@ -20,6 +21,7 @@ use crate::clock::Stopwatch;
 use crate::config::Config;
 use crate::disk::Real;
 use crate::kubernetes::{ApiServer, Pod};
+use crate::service::Code;
 
 /// Time between two questions whether the node may stop.
 const AGAIN: Duration = Duration::from_millis(500);
@@ -62,7 +64,7 @@ enum Way {
 
 /// Waits for the permission to stop, or leaves the cluster if scaling takes this node away.
 pub(crate) fn pre_stop(command: &Lifecycle) -> Result<Exit, Failure> {
-    let Lifecycle::PreStop { wait_s, url, home, json } = command;
+    let Lifecycle::PreStop { wait_s, quorum_wait_s, url, home, json } = command;
     let config = match (wait_s, url) {
         (Some(_), Some(_)) => None,
         // The file may be wrong, or for a newer version. The node needs its permission all the same, so the environment
@@ -98,24 +100,38 @@ pub(crate) fn pre_stop(command: &Lifecycle) -> Result<Exit, Failure> {
         }
         None => Way::Socket(config.map(|config| config.data_dir).unwrap_or_default()),
     };
+    // A member that cannot leave is removed by the leader later.
+    let max_wait = if wish == Wish::Stop { wait.max(Duration::from_secs(*quorum_wait_s)) } else { wait };
+    await_permission(&way, wish, wait..=max_wait, *json)
+}
+
+/// Waits for the shortest of these times after the start and after each rejection by a leader, and at most for the longest.
+/// Without a leader there is no quorum to protect.
+fn await_permission(
+    way: &Way,
+    wish: Wish,
+    wait: RangeInclusive<Duration>,
+    json: bool,
+) -> Result<Exit, Failure> {
     let begun = Stopwatch::start();
+    let mut end = *wait.start();
     let (_sender, ticks) = mpsc::channel::<()>();
     loop {
-        let left = wait.saturating_sub(begun.elapsed());
+        let left = end.saturating_sub(begun.elapsed());
         let done =
-            ask(&way, wish, left.max(ANSWER_MIN)).and_then(Answer::success).and_then(|answer| answer.json());
-        let reason = match done {
-            Ok(done) if *json => return output::line(&done.to_string()),
+            ask(way, wish, left.max(ANSWER_MIN)).and_then(Answer::success).and_then(|answer| answer.json());
+        let Failure { message, problem, .. } = match done {
+            Ok(done) if json => return output::line(&done.to_string()),
             Ok(_) => return output::line(wish.granted()),
-            Err(Failure { message, .. }) => message,
+            Err(failure) => failure,
         };
-        if begun.elapsed() >= wait {
-            let waited_s = wait.as_secs();
-            report_no_permission(
-                &format!("no permission after {waited_s} s, going on without: {reason}"),
-                *json,
-            )?;
-            return Ok(Exit::Done);
+        if problem.is_some_and(|problem| problem["code"] == Code::Conflict.name()) {
+            end = begun.elapsed().saturating_add(*wait.start()).min(*wait.end());
+        }
+        if begun.elapsed() >= end {
+            let waited_s = end.as_secs();
+            let reason = format!("no permission after {waited_s} s, going on without: {message}");
+            return report_no_permission(&reason, json);
         }
         if ticks.recv_timeout(AGAIN) != Err(RecvTimeoutError::Timeout) {
             return Ok(Exit::Done);

@@ -4,6 +4,8 @@ use serde_json::Value;
 
 use super::output;
 use crate::cli::time;
+pub(crate) use crate::text::grouped;
+use crate::text::readable_bytes;
 
 /// The label of a figure, its place in the JSON document, and its unit.
 type Row = (&'static str, &'static str, Unit);
@@ -137,7 +139,7 @@ pub(crate) fn shown(value: &Value, unit: Unit) -> String {
     match (unit, number) {
         (Unit::CountLimit | Unit::BytesLimit, Some(0)) => "no limit".to_owned(),
         (Unit::Count | Unit::CountLimit, Some(count)) => grouped(count),
-        (Unit::Bytes | Unit::BytesLimit, Some(bytes)) => of_bytes(bytes),
+        (Unit::Bytes | Unit::BytesLimit, Some(bytes)) => readable_bytes(bytes),
         (Unit::Seconds, Some(seconds)) => time::shown(seconds * 1_000),
         (Unit::Time, Some(0)) => "the first entry".to_owned(),
         (Unit::Time, Some(millis)) => output::date(millis),
@@ -149,28 +151,6 @@ pub(crate) fn shown(value: &Value, unit: Unit) -> String {
             Value::String(text) => text.clone(),
             value => value.to_string(),
         },
-    }
-}
-
-/// A count with its digits in groups of three: 1,000,000.
-pub(crate) fn grouped(count: u64) -> String {
-    let digits = count.to_string();
-    let mut text = String::new();
-    for (at, digit) in digits.chars().enumerate() {
-        if at > 0 && (digits.len() - at).is_multiple_of(3) {
-            text.push(',');
-        }
-        text.push(digit);
-    }
-    text
-}
-
-/// Bytes, in the largest unit that gives at least 1.
-fn of_bytes(bytes: u64) -> String {
-    const UNITS: [(&str, u64); 4] = [("TiB", 1 << 40), ("GiB", 1 << 30), ("MiB", 1 << 20), ("KiB", 1 << 10)];
-    match UNITS.iter().find(|(_, unit)| bytes >= *unit) {
-        Some((name, unit)) => format!("{:.1} {name}", bytes as f64 / *unit as f64),
-        None => format!("{bytes} bytes"),
     }
 }
 

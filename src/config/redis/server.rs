@@ -31,6 +31,9 @@ const START_FROM: &str = "KVORUM_START_FROM";
 const OPEN_HTTP: &str = "`http.listen` is reachable from other machines without a password: listen on 127.0.0.1, or \
     start with --requirepass PASSWORD or --protected-mode no";
 
+const FOLLOWS_FLAGS: &str = "redis-server follows its own flags: remove `cluster.settings_file` and \
+    `auth.follow_admin_password`, and use --maxmemory and --requirepass";
+
 /// The configuration of a node that runs as `redis-server`.
 #[derive(Clone, Default)]
 pub(crate) struct RedisServer {
@@ -134,6 +137,10 @@ impl RedisServer {
             server.read_threads(&given);
         }
         let loaded = server.load(sources, disk)?;
+        let extras = loaded.extras();
+        if extras.settings_file.is_some() || extras.follows_admin_password {
+            return Err(Error::Invalid(FOLLOWS_FLAGS.to_owned()));
+        }
         server.follow(&loaded)?;
         server.read_save_points(&given, &loaded);
         Ok((server, loaded))

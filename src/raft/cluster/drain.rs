@@ -35,10 +35,12 @@ impl Members {
             return Err(ClusterError::NoSuchMember);
         }
         let members: BTreeSet<u64> = effective.nodes().map(|(id, _)| *id).collect();
-        if members.iter().all(|id| *id == node || self.asks_to_stop(*id)) {
+        let voters: BTreeSet<u64> = effective.voter_ids().collect();
+        // The whole cluster stops. A missing voter cannot ask, and read replicas may stay.
+        let is_missing = |id: u64| !self.is_present(id) && !self.may_answer(id);
+        if voters.iter().all(|id| *id == node || self.asks_to_stop(*id) || is_missing(*id)) {
             return Ok(node);
         }
-        let voters: BTreeSet<u64> = effective.voter_ids().collect();
         self.check_all_answered(&voters)?;
         let metrics = self.raft.metrics().borrow_watched().clone();
         let own = self.leader.node;
@@ -48,8 +50,8 @@ impl Members {
         };
         let mut absent = self.absent.0.lock();
         absent.retain(|id, gone| gone.at.elapsed() < GRANT_LIFETIME && !is_back(*id, gone.boot));
-        // Permissions of an earlier leader.
-        for id in &members {
+        // Permissions of an earlier leader. The last report of a member that never returns must not hold up the others.
+        for id in members.iter().filter(|id| self.is_present(**id)) {
             if let Some(report) = self.leader.roster.report(*id).filter(|report| report.may_stop) {
                 let boot = report.boot.into();
                 absent.entry(*id).or_insert(StopGrant { boot, at: Instant::now() });

@@ -21,6 +21,9 @@ pub(super) const HUNG_DISK: &str = "its disk hangs";
 
 const FOREIGN_FILES: &str = "it has files of Redis that the cluster has not loaded: see its log";
 
+/// The start of the warning about a setting or a password that a member has not applied.
+pub(crate) const NOT_APPLIED: &str = "not applied: ";
+
 pub(crate) type Latencies = BTreeMap<NodeId, Latency>;
 
 #[derive(Clone, Debug, Default)]
@@ -47,6 +50,7 @@ impl Members {
                 files,
                 self.check_memory(member),
                 check_clock(member.clock_offset_ms),
+                member.unapplied.as_ref().map(|reason| format!("{NOT_APPLIED}{reason}")),
             ]),
             version: member.version.clone(),
             resident_bytes: member.resident_bytes,

@@ -88,6 +88,8 @@ pub(crate) struct Members {
     pub(crate) sync_latency: SyncLatency,
     /// Whether this node has started beside files of Redis that it has neither written nor loaded.
     pub(crate) has_foreign_files: AtomicBool,
+    /// What this member has not applied of the files that it follows, and why.
+    pub(crate) unapplied: Mutex<Option<String>>,
     /// The wall clock of this node minus cluster time, as last measured.
     pub(crate) clock_offset_ms: AtomicI64,
     /// Free bytes of this node's disk, as last measured.
@@ -122,6 +124,7 @@ impl Members {
             sync_latency: SyncLatency::default(),
             clock_offset_ms: AtomicI64::default(),
             has_foreign_files: AtomicBool::new(false),
+            unapplied: Mutex::default(),
             free_disk_bytes: Mutex::default(),
             redis_addresses: Mutex::default(),
             stats_source: OnceLock::new(),

@@ -20,7 +20,7 @@ mod sync_latency;
 
 pub(crate) use admin::{TRANSFER_TIMEOUT, matched};
 pub(crate) use disks::full_disks;
-pub(crate) use latency::{Latencies, Latency};
+pub(crate) use latency::{Latencies, Latency, NOT_APPLIED};
 pub(crate) use membership::{Members, MembersConfig};
 pub(crate) use notices::Notices;
 pub use overview::{Cluster, MemberStatus};

@@ -130,6 +130,7 @@ impl Members {
                 version: report.as_ref().and_then(|report| report.version.clone()),
                 resident_bytes: report.as_ref().and_then(|report| report.resident_bytes),
                 clock_offset_ms: report.as_ref().map_or(0, |report| report.clock_offset_ms),
+                unapplied: report.and_then(|report| report.unapplied),
             }
         });
         let members = members.collect();
@@ -189,6 +190,7 @@ impl Members {
             version: Some(env!("CARGO_PKG_VERSION").to_owned()),
             resident_bytes: memory.advised_bytes().map(|_| memory.resident_bytes()),
             clock_offset_ms: self.clock_offset_ms.load(Ordering::Relaxed),
+            unapplied: self.unapplied.lock().clone(),
             is_unwatched: !self.replica.is_watched(),
             election_max_ms: Some(self.raft.config().election_timeout_max),
         }

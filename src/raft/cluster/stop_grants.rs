@@ -13,6 +13,8 @@ pub(crate) struct StopRequest {
     pub(crate) has_asked: AtomicBool,
     /// The leader has granted it.
     pub(crate) is_granted: AtomicBool,
+    /// The last rejection in the log.
+    pub(crate) logged_rejection: Mutex<String>,
 }
 
 /// The members that this leader has allowed to stop.

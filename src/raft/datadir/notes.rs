@@ -1,7 +1,7 @@
 //! [`Notes`]: facts of the last run that a start needs before it has a store, or that no other member shares.
 //!
 //! ```text
-//! data/flags.json   {format, flags}       the cluster settings in the flags of `redis-server`, as last applied
+//! data/flags.json   {format, flags}       the flags of `redis-server` or the followed files, as last applied
 //! data/limit.json   {format, max_bytes}   the limit of the store, if it has ever differed from the configured one
 //! ```
 //!
@@ -50,6 +50,11 @@ impl Notes {
 
     pub(crate) fn save_flags(&self, flags: BTreeMap<String, String>) -> io::Result<()> {
         self.0.try_write(FLAGS, &FlagsFile { format: FORMAT, flags })
+    }
+
+    /// Whether version 0.5 has run here since this one, and so has applied settings without a note.
+    pub(crate) fn were_passed_over(&self) -> bool {
+        self.0.has_outdated_stop()
     }
 
     pub(crate) fn max_bytes(&self) -> Option<u64> {

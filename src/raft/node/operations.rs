@@ -159,7 +159,14 @@ impl Node {
         let members = Arc::clone(&self.group.members);
         members.stopping.has_asked.store(true, Ordering::Relaxed);
         self.run_cluster_task(async move {
-            members.administer(AdminTask::Stop(own), deadline).await?;
+            let granted = members.administer(AdminTask::Stop(own), deadline).await;
+            if let Err(ClusterError::Refused(reason)) = &granted
+                && std::mem::replace(&mut *members.stopping.logged_rejection.lock(), reason.clone())
+                    != *reason
+            {
+                tracing::info!(reason, "this node may not stop yet");
+            }
+            granted?;
             members.stopping.is_granted.store(true, Ordering::Relaxed);
             if members.leader.batcher.term().is_some()
                 && let Err(error) = members.transfer_leader(None, deadline).await
@@ -169,6 +176,19 @@ impl Node {
             Ok(())
         })
         .await
+    }
+
+    pub(crate) fn has_asked_to_stop(&self) -> bool {
+        self.group.members.stopping.has_asked.load(Ordering::Relaxed)
+    }
+
+    /// Shows in the status of the cluster why this member has not applied its files, or ends that.
+    pub(crate) fn set_unapplied(&self, reason: Option<String>) {
+        *self.group.members.unapplied.lock() = reason;
+    }
+
+    pub(crate) fn has_unapplied(&self) -> bool {
+        self.group.members.unapplied.lock().is_some()
     }
 
     async fn run_admin_task(&self, task: AdminTask, deadline: Instant) -> Result<NodeId, ClusterError> {

@@ -17,6 +17,7 @@
 mod acl;
 mod acl_passwords;
 mod acl_rules;
+mod admin_password;
 mod credentials;
 mod declared;
 mod default_user;
@@ -30,6 +31,7 @@ mod views;
 mod tests;
 
 pub(crate) use acl_rules::AclUser;
+pub(crate) use admin_password::AdminPassword;
 pub use credentials::NewToken;
 pub use identity::Identity;
 pub(crate) use login::Accounts;

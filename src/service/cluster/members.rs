@@ -140,7 +140,14 @@ impl Members {
                 self.node.ask_to_stop(self.config.deadline()).await
             }
         };
-        self.audit.as_admin(caller, "stop", "", stop).await?;
+        if self.node.has_asked_to_stop() {
+            // A node may ask for hours, which must not flood the audit trail.
+            self.access.administers(&caller.principal).await?;
+            stop.await?;
+            self.audit.note(caller, "stop", "");
+        } else {
+            self.audit.as_admin(caller, "stop", "", stop).await?;
+        }
         Ok(self.node.status().node)
     }
 

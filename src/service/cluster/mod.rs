@@ -2,6 +2,7 @@
 
 mod condition;
 mod eviction;
+mod key_loss;
 mod members;
 mod parameters;
 mod probes;
@@ -10,6 +11,7 @@ mod shards;
 
 pub use condition::{MemberState, Quorum};
 pub(crate) use eviction::{EvictionAdmin, EvictionView};
+pub(crate) use key_loss::StoreLimits;
 pub(crate) use members::Members;
 pub use members::{ClusterView, MAX_VOTERS};
 pub(crate) use probes::Probes;

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use super::key_loss::StoreLimits;
 use crate::boxed::boxed;
 use crate::commands::{Batch, Call, Lookup, Requests, Terms};
 use crate::model::{
@@ -121,6 +122,23 @@ impl ClusterSettings {
         let (possible, others) = wanted.filter(differs).partition(is_possible);
         self.change(&Principal::Node.into(), possible).await?;
         self.change(&Principal::Node.into(), others).await
+    }
+
+    /// How these assignments endanger the keys of this shard, if they do.
+    pub(crate) fn loss(&self, assignments: &[Assignment]) -> Option<String> {
+        let store = self.node.store_status();
+        let old = StoreLimits {
+            max_bytes: store.max_bytes,
+            max_keys: store.max_keys,
+            policy: self.node.eviction_policy(),
+        };
+        let (change, policy) = SettingsChange::of(assignments);
+        let new = StoreLimits {
+            max_bytes: change.max_bytes.unwrap_or(old.max_bytes),
+            max_keys: change.max_keys.unwrap_or(old.max_keys),
+            policy: policy.unwrap_or(old.policy),
+        };
+        old.loss(new, store.bytes, store.keys)
     }
 
     /// A value of this node's configuration, lowered to the maximum of the cluster's feature level.

@@ -112,6 +112,8 @@ metrics! {
         "1 if a WAL write failed, which stops the node.";
     STORE_HELD: Gauge "kvorum_store_held_bytes" [] Node
         "Size at which a full container or tmpfs holds the store below its limit; 0 if none does.";
+    SETTINGS_UNAPPLIED: Gauge "kvorum_settings_unapplied" [] Node
+        "1 while the node has not applied its settings file or the admin's password.";
     DISK_FREE: Gauge "kvorum_disk_free_bytes" [] Node
         "Free space on the file system of the data directory.";
     DISK_SIZE: Gauge "kvorum_disk_size_bytes" [] Node

@@ -258,6 +258,8 @@ pub(crate) struct MemberOverview {
     pub(crate) resident_bytes: Option<u64>,
     #[prost(sint64, tag = "21")]
     pub(crate) clock_offset_ms: i64,
+    #[prost(string, optional, tag = "22")]
+    pub(crate) unapplied: Option<String>,
 }
 
 /// The leader tells the receiver that its state is wrong.

@@ -205,6 +205,9 @@ pub(crate) struct Report {
     /// Its wall clock minus cluster time.
     #[prost(sint64, tag = "21")]
     pub(crate) clock_offset_ms: i64,
+    /// What it has not applied of the files that it follows, and why.
+    #[prost(string, optional, tag = "22")]
+    pub(crate) unapplied: Option<String>,
 }
 
 /// The hash of a member's state after an entry.

@@ -1,0 +1,195 @@
+//! [`FollowedSettings`]: applies the settings that have changed in `cluster.settings_file`.
+//!
+//! A changed setting waits, and is reported, in three cases:
+//!
+//! * The node is new, and its cluster has other settings: those of a backup or of an admin. They stay until the file changes.
+//! * The file has `keep_keys`, the change costs keys, and it may belong to a reinstall. It is known not to if the node has
+//!   applied the limits of this file before, in this process or under the same StatefulSet.
+//! * The change costs keys that are about to move to further shards.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use crate::app::due_flags::{Record, record as record_of, split_due};
+use crate::app::open::Opened;
+use crate::app::retry::{await_quorum, settle_briefly};
+use crate::boxed::spawn_blocking;
+use crate::config::{Config, SettingsFile};
+use crate::disk::Real;
+use crate::kubernetes::{ApiServer, Pod};
+use crate::model::{Assignment, Principal, SETTINGS, Storage};
+use crate::raft::Node;
+use crate::service::Kv;
+use crate::text;
+
+/// The key of the record for the checksum of the file that a new node has found.
+const FIRST_FILE: &str = "first-file";
+
+/// The key of the record for the uid of the StatefulSet under which the limits were last applied.
+const STATEFUL_SET: &str = "stateful-set";
+
+const KEEP_KEYS_ADVICE: &str = "give the settings that the cluster has, or remove keep_keys; with Helm, set the values \
+                                `store.*` or settingsJob.allowEviction=true";
+
+pub(super) struct FollowedSettings {
+    node: Node,
+    path: PathBuf,
+    /// The contents at the last attempt, and whether all of them are applied.
+    contents: Option<Vec<u8>>,
+    is_applied: bool,
+    /// Whether the next contents are the first of a node that has joined or restored a cluster.
+    is_first_file: bool,
+    /// Whether a change is known to be no part of a reinstall.
+    is_upgrade: bool,
+    api: Option<(ApiServer, Pod)>,
+    stateful_set: Option<String>,
+}
+
+/// Blocks.
+pub(in crate::app) fn read_settings(path: &Path) -> Result<Vec<u8>, String> {
+    text::read(&Real, path).map_err(|error| format!("{}: {error}", path.display()))
+}
+
+impl FollowedSettings {
+    pub(super) fn new(opened: &Opened) -> Option<FollowedSettings> {
+        let path = opened.setup.extras.settings_file.clone()?;
+        let is_empty = opened.is_founder() && opened.node.store_status().keys == 0;
+        Some(FollowedSettings {
+            node: opened.node.clone(),
+            path,
+            contents: None,
+            is_applied: false,
+            is_first_file: opened.is_new && !is_empty,
+            is_upgrade: opened.is_founder(),
+            api: api_server(&opened.setup.config),
+            stateful_set: None,
+        })
+    }
+
+    pub(super) async fn apply(&mut self, kv: &Kv, record: &mut Record) -> Result<(), String> {
+        let mut contents = self.read().await?;
+        if self.contents.as_ref() != Some(&contents) {
+            await_quorum(kv).await?;
+            // The file may have changed during the wait.
+            contents = self.read().await?;
+        } else if self.is_applied {
+            return Ok(());
+        }
+        let checksum = format!("{:08x}", crc32c::crc32c(&contents));
+        let file = SettingsFile::parse(&self.path, &contents);
+        self.contents = Some(contents);
+        self.is_applied = false;
+        if std::mem::take(&mut self.is_first_file) {
+            record.insert(FIRST_FILE.to_owned(), checksum.clone());
+        }
+        record.retain(|key, value| key != FIRST_FILE || *value == checksum);
+        self.apply_file(kv, record, &file?).await?;
+        record.remove(FIRST_FILE);
+        self.is_applied = true;
+        Ok(())
+    }
+
+    async fn read(&self) -> Result<Vec<u8>, String> {
+        let path = self.path.clone();
+        spawn_blocking(move || read_settings(&path)).await.map_err(|panic| panic.to_string())?
+    }
+
+    /// The limits apply together, and each other setting by itself: it may need a higher feature level.
+    async fn apply_file(&mut self, kv: &Kv, record: &mut Record, file: &SettingsFile) -> Result<(), String> {
+        let is_in_file = |label: &str| file.assignments.iter().any(|(setting, _)| setting.label() == label);
+        record.retain(|key, _| is_in_file(key) || SETTINGS.iter().all(|setting| setting.label() != key));
+        let has_changed =
+            |(setting, value): &Assignment| record.get(setting.label()) != Some(&value.to_string());
+        let (due, _) = split_due(&file.assignments, has_changed);
+        let (others, limits): (Vec<_>, Vec<_>) =
+            due.into_iter().partition(|(setting, _)| setting.is_in_registry());
+        self.find_stateful_set(record).await;
+        let mut errors = Vec::from_iter(self.apply_part(kv, record, file, &limits).await.err());
+        self.is_upgrade |= errors.is_empty();
+        if let Some(uid) = self.stateful_set.clone().filter(|_| self.is_upgrade) {
+            record.insert(STATEFUL_SET.to_owned(), uid);
+        }
+        for part in others.chunks(1) {
+            errors.extend(self.apply_part(kv, record, file, part).await.err());
+        }
+        if errors.is_empty() { Ok(()) } else { Err(errors.join("; ")) }
+    }
+
+    async fn find_stateful_set(&mut self, record: &Record) {
+        if let (None, Some((api, pod))) = (&self.stateful_set, &self.api) {
+            self.stateful_set = api.stateful_set_uid(pod).await;
+        }
+        self.is_upgrade |=
+            self.stateful_set.as_ref().is_some_and(|uid| record.get(STATEFUL_SET) == Some(uid));
+    }
+
+    async fn apply_part(
+        &self,
+        kv: &Kv,
+        record: &mut Record,
+        file: &SettingsFile,
+        part: &[Assignment],
+    ) -> Result<(), String> {
+        let (same, new): (Vec<_>, Vec<_>) =
+            part.iter().cloned().partition(|one| is_in_force(kv, &self.node, file, one));
+        record.extend(record_of(same.iter()));
+        if new.is_empty() {
+            return Ok(());
+        }
+        let names = Vec::from_iter(new.iter().map(|(setting, value)| format!("{}={value}", setting.label())));
+        let names = names.join(" ");
+        let caller = Principal::Node.into();
+        let stored = match self.reason_to_wait(kv, record, file, &new) {
+            Some(reason) => Err(reason),
+            None => settle_briefly(|| kv.settings.change(&caller, new.clone())).await,
+        };
+        stored.map_err(|reason| format!("{names}: {reason}"))?;
+        tracing::info!(settings = names, "the cluster has the changes of the settings file");
+        record.extend(record_of(new.iter()));
+        Ok(())
+    }
+
+    fn reason_to_wait(
+        &self,
+        kv: &Kv,
+        record: &Record,
+        file: &SettingsFile,
+        new: &[Assignment],
+    ) -> Option<String> {
+        if record.contains_key(FIRST_FILE) {
+            return Some(
+                "a restored or joined cluster keeps its settings until the settings file changes".to_owned(),
+            );
+        }
+        let loss = kv.settings.loss(new)?;
+        if file.keep_keys && !self.is_upgrade {
+            return Some(format!("{loss}: {KEEP_KEYS_ADVICE}"));
+        }
+        (!is_spread(&self.node, file.shards))
+            .then(|| format!("{loss}: it waits for the rebalance to {} shards", file.shards))
+    }
+}
+
+fn is_in_force(kv: &Kv, node: &Node, file: &SettingsFile, (setting, value): &Assignment) -> bool {
+    let is_prefixes = |(other, _): &Assignment| matches!(other.storage, Storage::RedeliveryPrefixes);
+    // `redeliver_pops` replaces the prefixes, also if it is off already.
+    let has_old_prefixes = matches!(setting.storage, Storage::Redelivery)
+        && !file.assignments.iter().any(is_prefixes)
+        && !node.registry().redelivery_prefixes.is_empty();
+    !has_old_prefixes && kv.settings.value(setting) == *value
+}
+
+/// Whether so many shards have hash slots, and none is on its way.
+fn is_spread(node: &Node, shards: u64) -> bool {
+    shards <= 1
+        || node.shard().is_some_and(|state| {
+            let owners = state.catalog.shards.iter().filter(|shard| !shard.slots.is_empty());
+            state.catalog.moves.is_empty() && owners.count() as u64 >= shards
+        })
+}
+
+/// A node may read its StatefulSet only if it leaves on a scale-down.
+fn api_server(config: &Config) -> Option<(ApiServer, Pod)> {
+    let pod = Pod::of_member(config.peer.advertise.as_deref()?).filter(|_| config.kubernetes.leave)?;
+    Some((ApiServer::of_this_process(Arc::new(Real), config.kubernetes.clone()).ok()?, pod))
+}

@@ -1,0 +1,49 @@
+//! [`SettingsFile`]: the contents of `cluster.settings_file`.
+//!
+//! ```toml
+//! max_bytes = "512MiB"
+//! eviction = "lru"
+//! keep_keys = true
+//! ```
+
+use std::path::Path;
+
+use serde::de::DeserializeSeed;
+
+use super::load::from_toml;
+use super::store::{ValueOf, setting_of};
+use super::strict::{switch, whole};
+use crate::model::{Assignment, SettingType, SettingValue};
+use crate::text::redact;
+
+#[derive(Default)]
+pub(crate) struct SettingsFile {
+    /// The prefixes for redelivery come last, because `redeliver_pops` clears them.
+    pub(crate) assignments: Vec<Assignment>,
+    /// Whether a change that a start finds must cost no key, unless it belongs to an upgrade of the same StatefulSet.
+    pub(crate) keep_keys: bool,
+    /// A change that costs keys waits until they are spread over this many shards.
+    pub(crate) shards: u64,
+}
+
+impl SettingsFile {
+    /// The error names the file and the key.
+    pub(crate) fn parse(path: &Path, bytes: &[u8]) -> Result<SettingsFile, String> {
+        let mut file = SettingsFile::default();
+        for (name, value, _) in from_toml(path, bytes).map_err(|error| error.to_string())? {
+            let key = name.strip_prefix("store.").unwrap_or(&name);
+            let read = match (key, setting_of(key)) {
+                ("keep_keys", _) => switch(value).map(|is_on| file.keep_keys = is_on),
+                ("shards", _) => whole(value).map(|shards| file.shards = shards),
+                (_, Some(setting)) => {
+                    ValueOf(setting).deserialize(value).map(|value| file.assignments.push((setting, value)))
+                }
+                (_, None) => return Err(format!("{}: unknown key `{}`", path.display(), redact(&name))),
+            };
+            read.map_err(|error| format!("{}: `{name}`: {error}", path.display()))?;
+        }
+        file.assignments.retain(|(_, value)| *value != SettingValue::Unset);
+        file.assignments.sort_by_key(|(setting, _)| setting.kind == SettingType::Prefixes);
+        Ok(file)
+    }
+}
