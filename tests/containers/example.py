@@ -28,6 +28,21 @@ APPLICATION = {
 }
 
 
+def check_edits(directory, run):
+    """Goal: each edit is in force when `up` returns."""
+    up = f"docker compose up -d --wait {' '.join(NODES)}"
+    file = directory / "compose.yaml"
+    file.write_text(file.read_text().replace('"512MiB"', '"256MiB"').replace('"noeviction"', '"lfu"'))
+    run(up)
+    settings = json.loads(run("docker compose exec -T kvorum-2 kvorum cluster settings --json --data-dir /data"))
+    assert (settings["max_bytes"], settings["eviction"]) == (256 << 20, "lfu"), settings
+    old = run(". ./.env; echo $KVORUM_PASSWORD")
+    run(f"sed -i s/{old}/another-password/ .env; {up}")
+    ping = "docker compose run --rm app python3 -c \"import redis; print(redis.Redis('kvorum', password='{}').ping())\""
+    assert run(ping.format("another-password")) == "True"
+    assert "AuthenticationError" in run(f"! {ping.format(old)} 2>&1")
+
+
 def check(directory):
     def run(script):
         return shell(f"cd {directory}\n{script}")
@@ -55,6 +70,7 @@ def check(directory):
         count = writes()
         run(f"docker compose down --timeout 1; docker compose up -d --wait {' '.join(NODES)}")
         assert run(f"docker compose exec -T kvorum-1 kvorum get {count} --data-dir /data") == str(count)
+        check_edits(directory, run)
         assert "unauthenticated" in run("! docker compose exec -T kvorum-1 kvorum get 1 2>&1")
     finally:
         run("docker compose down --volumes --timeout 0")

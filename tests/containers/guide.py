@@ -12,6 +12,7 @@ import re
 import subprocess
 import tempfile
 import time
+from unittest import mock
 
 import backups
 from application import KVORUM, REDIS, real_redis
@@ -23,6 +24,8 @@ IN_CHECKOUT = ["start", "first_start", "connect", "http", "trial", "size", "queu
 IN_CHECKOUT += ["upgrade"]
 IN_OWN_PROJECT = ["replace_redis", "three_nodes"]
 TRIAL_PORT = free_port()
+# The ports of the user's own project, which runs beside the cluster of the checkout.
+OWN_HTTP_PORT, OWN_REDIS_PORT = free_port(), free_port()
 # The pages say that the results of these commands take a moment.
 POLLED = re.compile(r"cluster status|--list|promtool|INFO server|MGET before")
 # The page on monitoring says that these alerts may appear too.
@@ -37,8 +40,9 @@ REPLACEMENTS = {
     "../kvorum": str(ROOT),
     "6490": str(TRIAL_PORT),
     "6390": str(REDIS_PORT),
-    "-p 6379": f"-p {REDIS_PORT}",
-    ":6379:": f":{REDIS_PORT}:",
+    "-p 6379": f"-p {OWN_REDIS_PORT}",
+    ":6379:": f":{OWN_REDIS_PORT}:",
+    "8091": str(OWN_HTTP_PORT),
     "8090": str(HTTP_PORT),
     "my-bucket": "backups",
     "my-key-id": backups.KEY_ID,
@@ -132,10 +136,21 @@ def in_checkout():
                 user.follow(page)
                 # No page may lose or roll back a write to the real cluster. The pages count the keys of database 0.
                 user.check(Step("sh", "", f"(integer) {number}"), f"redis-cli -p {REDIS_PORT} -n 1 INCR pages")
+        in_own_project()
+        user.check(Step("sh", "", f'"{len(IN_CHECKOUT)}"'), f"redis-cli -p {REDIS_PORT} -n 1 GET pages")
+
+
+@contextlib.contextmanager
+def own_project():
+    """Variables of the shell override `.env`, so the dashboard's port is left to the page. Its default is taken."""
+    own = {name: value for name, value in ENVIRONMENT.items() if name != "KVORUM_PROXY_HTTP_PORT"}
+    with mock.patch.dict(ENVIRONMENT, own | {"COMPOSE_PROJECT_NAME": f"{NAME}-own"}, clear=True), terminal() as user:
+        (user.directory / ".env").write_text(f"KVORUM_PROXY_HTTP_PORT={HTTP_PORT}\n")
+        yield user
 
 
 def in_own_project():
-    with real_redis(), terminal() as user:
+    with real_redis(), own_project() as user:
         run = "docker compose exec -T -e REDISCLI_AUTH=my-password"
         user.follow("replace_redis")
         user.check(Step("sh", "", "OK"), f"{run} redis redis-cli RENAME after moved")
@@ -150,7 +165,6 @@ def main():
     shell(f"docker tag {os.environ['KVORUM_IMAGE']} {IMAGE}")
     try:
         in_checkout()
-        in_own_project()
     finally:
         shell(f"docker image rm --force {IMAGE} {IMAGE}-previous; docker image prune --force --filter label={NAME}")
 
