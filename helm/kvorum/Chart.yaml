@@ -13,3 +13,5 @@ annotations:
   artifacthub.io/changes: |
     - kind: changed
       description: The default image tag is 0.6.0
+    - kind: changed
+      description: A default install or upgrade runs no job

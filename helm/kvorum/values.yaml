@@ -46,7 +46,7 @@ imagePullSecrets: []
 
 # Overrides the chart name in object names
 nameOverride: ""
-# Overrides the whole prefix of object names
+# Overrides the whole prefix of object names; can be a template
 fullnameOverride: ""
 # DNS domain of the Kubernetes cluster
 # @schema {"minLength": 1}
@@ -174,12 +174,11 @@ auth:
   # Name of the admin; applies only to a new cluster
   # @schema {"minLength": 1}
   adminName: admin
-  # Secret that holds the admin's password, which the chart's jobs also use. Empty: the chart generates one
+  # Secret that holds the admin's password. The nodes follow its changes. Empty: the chart generates one
   existingSecret: ""
   # Key in that Secret
   existingSecretKey: password
-  # The admin's password itself, in place of a Secret; at least 8 characters. It applies only to a new cluster, also one
-  # that restores from a URL
+  # The admin's password itself, in place of a Secret; at least 8 characters
   # @schema {"pattern": "^$|.{8}"}
   password: ""
   # Further users by name, such as `{default: {}}`. Each takes `existingSecret`, `existingSecretKey` and `password` as the
@@ -287,7 +286,7 @@ scaling:
   leave: true
 
 lifecycle:
-  # Maximum time that a node waits until it is safe to stop, in seconds
+  # Time that a node waits until it is safe to stop, in seconds. While its stop would cost the quorum, it waits longer, unless this is 0
   # @schema {"minimum": 0}
   waitSeconds: 30
   # Time that a stopping node keeps accepting requests, in seconds
@@ -296,9 +295,10 @@ lifecycle:
   # Maximum time from SIGTERM to exit, in seconds
   # @schema {"minimum": 1}
   deadlineSeconds: 25
-# Termination grace period; at least `lifecycle.waitSeconds` plus `lifecycle.deadlineSeconds`
-# @schema {"minimum": 1}
-terminationGracePeriodSeconds: 60
+# Termination grace period, which limits that longer wait; at least `lifecycle.waitSeconds` plus `lifecycle.deadlineSeconds`.
+# null: one day, or 60 with `extraContainers`
+# @schema {"type": ["integer", "null"], "minimum": 1}
+terminationGracePeriodSeconds: null
 
 probes:
   # Startup probe. A node responds at once, even while it restores a backup or replays a long log
@@ -344,7 +344,7 @@ networkPolicy:
 # Spread pods across machines: `soft`, `hard` (a pod stays pending without a free machine) or empty
 # @schema {"enum": ["", "soft", "hard"]}
 podAntiAffinity: soft
-# Extra pod affinity
+# Extra affinity of the nodes
 affinity: {}
 # Spread pods across zones: `soft`, `hard` or empty
 # @schema {"enum": ["", "soft", "hard"]}
@@ -352,16 +352,16 @@ zoneSpread: soft
 # Extra topology spread constraints
 # @schema {"items": {"type": "object"}}
 topologySpreadConstraints: []
-# Node selector of the pods
+# Node selector of all pods
 nodeSelector: {}
-# Tolerations of the pods
+# Tolerations of all pods
 # @schema {"items": {"type": "object"}}
 tolerations: []
-# Priority class of the pods
+# Priority class of all pods
 priorityClassName: ""
-# Runtime class of the pods
+# Runtime class of all pods
 runtimeClassName: ""
-# Scheduler of the pods
+# Scheduler of all pods
 schedulerName: ""
 
 serviceAccount:
@@ -372,10 +372,17 @@ serviceAccount:
   # Annotations for the ServiceAccount
   annotations: {}
 
-# Labels of the pods
+# Labels of all pods
 podLabels: {}
-# Annotations of the pods
+# Annotations of the nodes' pods
 podAnnotations: {}
+allPods:
+  # Annotations of all pods, including jobs and tests. `podAnnotations` overrides them for the nodes
+  annotations: {}
+  # Affinity of all pods. `affinity` overrides it for the nodes
+  affinity: {}
+  # Resources of all the chart's own containers, such as `{limits: {cpu: 1}}`. `resources` and its kin override single fields
+  resources: {}
 # Security context of the pods; `null` removes a field
 podSecurityContext:
   fsGroup: 65532
@@ -385,7 +392,7 @@ podSecurityContext:
   runAsUser: 65532
   seccompProfile:
     type: RuntimeDefault
-# Leave the default ids of `podSecurityContext` to OpenShift; null: if the cluster has its API
+# Leave the default ids of `podSecurityContext` to OpenShift; null: if the cluster has its API, and Helm can reach it
 # @schema {"type": ["boolean", "null"]}
 openShift: null
 # Security context of the containers
@@ -421,9 +428,11 @@ extraObjects: []
 overrides: {}
 
 settingsJob:
-  # Run a job that applies `store.*`, except `store.evictionRules`, to the running cluster after each install and upgrade
+  # Apply changes of `store.*`, except `evictionRules` and `redeliverPrefixes`, to the running cluster. The nodes do this
+  # themselves. Only an `image.tag` before 0.6 needs a job
   enabled: true
-  # Let an install on the volumes of an earlier release evict keys, or replace the policy `noeviction`. Otherwise it fails
+  # Let an install on the volumes of an earlier release evict keys, or replace the policy `noeviction`. Otherwise the cluster
+  # keeps its limits, and reports that
   allowEviction: false
 
 maintenance:

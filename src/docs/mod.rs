@@ -101,6 +101,9 @@ pub mod http {}
 #[cfg_attr(doc, doc = include_str!("links.txt"), doc = include_str!("kubernetes.md"))]
 pub mod kubernetes {}
 
+#[cfg_attr(doc, doc = include_str!("links.txt"), doc = include_str!("kubernetes_gitops.md"))]
+pub mod kubernetes_gitops {}
+
 #[cfg_attr(doc, doc = include_str!("links.txt"), doc = include_str!("kubernetes_shards.md"))]
 pub mod kubernetes_shards {}
 

@@ -27,9 +27,10 @@ def root_of(group):
     return f"/apis/{group}" if "/" in group else f"/api/{group}"
 
 
-def answers():
+def answers(further_kinds):
     """Each path that has an answer."""
-    groups = [{"groupVersion": group, "version": "v1"} for group in KINDS if "/" in group]
+    all_kinds = KINDS | further_kinds
+    groups = [{"groupVersion": group, "version": "v1"} for group in all_kinds if "/" in group]
     groups = [{"name": group["groupVersion"].split("/")[0], "versions": [group], "preferredVersion": group} for group in groups]
     found = {
         "/version": {"major": "1", "minor": "37", "gitVersion": "v1.37.0"},
@@ -38,16 +39,16 @@ def answers():
         # No schemas: Helm then validates nothing.
         "/openapi/v2": None,
     }
-    for group, kinds in KINDS.items():
+    for group, kinds in all_kinds.items():
         resources = [{"name": plural(kind), "namespaced": True, "kind": kind, "verbs": ["get"]} for kind in kinds]
         found[root_of(group)] = {"kind": "APIResourceList", "apiVersion": "v1", "groupVersion": group, "resources": resources}
     return found
 
 
 @contextlib.contextmanager
-def namespace_with(namespace, objects=()):
+def namespace_with(namespace, objects=(), further_kinds=None):
     """The text of a kubeconfig for the server."""
-    known = answers()
+    known = answers(further_kinds or {})
     # Every namespace has it.
     root = {"kind": "ConfigMap", "apiVersion": "v1", "metadata": {"name": "kube-root-ca.crt"}}
     for thing in (root, *objects):

@@ -224,8 +224,6 @@ def check_refused():
 def check_emptied_lists():
     """Helm reads `--set 'list={}'` as one empty string, which must count as no entry."""
     values = {**SOUND, "backup": {"enabled": True}, "httpRoute": {"enabled": True, "parentRefs": [{"name": "gateway"}]}}
-    # The name of this job is a checksum of the values.
-    values["overrides"] = {"settingsJob": {"metadata": {"name": "settings"}}}
     wanted = render(values)
     for name in ("maintenance.pods", "imagePullSecrets", "http.allowedHosts", "http.allowedOrigins", "http.trustedProxies", "httpRoute.hostnames"):
         if render(values, "--set", name + "={}") != wanted:
@@ -262,10 +260,11 @@ def check_clients():
 
 def check_repeated_apply():
     """A job is immutable, so other values need a job of another name. Equal values render equal objects."""
-    first = render(SOUND)
-    if render(SOUND) != first:
+    values = {**SOUND, "shards": 2, "image": {"tag": "0.5.0"}}
+    first = render(values)
+    if render(values) != first:
         yield "two renderings differ"
-    for (kind, name), thing in render(SOUND, "--set", "store.maxKeys=777").items():
+    for (kind, name), thing in render(values, "--set", "store.maxKeys=777").items():
         if kind == "Job" and first.get((kind, name), thing) != thing:
             yield f"the job {name} changes with the values"
 

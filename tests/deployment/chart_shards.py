@@ -11,6 +11,8 @@ import chart
 from chart import CHART, NAMESPACE, SOUND, HelmError, containers_of, helm, merged, pods_of, render, selects
 
 SETS = ["kvorum", "kvorum-shard-1", "kvorum-shard-2"]
+# The nodes of this image follow no files.
+OLD_IMAGE = {"tag": "0.5.0"}
 TLS = {"issuerRef": {"name": "ca"}, "peer": {"enabled": True}, "clients": {"enabled": True}}
 
 
@@ -101,6 +103,10 @@ def config(objects, name):
     return tomllib.loads(objects["ConfigMap", name]["data"]["kvorum.toml"])
 
 
+def followed(objects, name="kvorum"):
+    return tomllib.loads(objects["ConfigMap", name]["data"]["settings.toml"])
+
+
 def selected(objects, selector):
     return sorted(name for name, pod in pods_of(objects) if selects(selector, pod))
 
@@ -109,8 +115,9 @@ def test_more_shards_restart_no_node():
     """Goal: a shard's StatefulSet and configuration do not depend on the number of shards."""
     one, two, three = (sharded(count, tls=TLS) for count in (1, 2, 3))
     for before, name in ((one, SETS[0]), (two, SETS[1])):
-        for kind in ("StatefulSet", "ConfigMap", "PodDisruptionBudget"):
+        for kind in ("StatefulSet", "PodDisruptionBudget"):
             assert before[kind, name] == three[kind, name], (kind, name)
+        assert config(before, name) == config(three, name)
     assert not [name for _, name in one if "shard" in name]
 
 
@@ -234,7 +241,9 @@ def test_shards_reach_each_other():
 
 def test_raising_adds_and_rebalances():
     """Goal: shards are added in the order of their ids, and the keys move before a new limit applies."""
-    objects = sharded(3, resharding={"rate": "1MiB", "deadlineSeconds": 7200})
+    assert [followed(sharded(3), name)["shards"] for name in SETS] == [3, 3, 3]
+    assert "shards" not in followed(sharded(2, resharding={"rebalance": False}))
+    objects = sharded(3, image=OLD_IMAGE, resharding={"rate": "1MiB", "deadlineSeconds": 7200})
     shards, settings = job(objects, "kvorum-shards"), job(objects, "kvorum-settings")
     assert commands(shards) == [add(1), add(2), "shard rebalance --rate=1048576"]
     assert "--ttl=7200s" in next(steps(shards))[0] and shards["spec"]["activeDeadlineSeconds"] == 7200
@@ -287,7 +296,7 @@ def test_the_job_for_rules():
 
 def test_settings_reach_every_shard():
     """Goal: each step goes to one shard, with a token that the login has saved for its servers."""
-    objects = sharded(3, service={"shards": 3})
+    objects = sharded(3, image=OLD_IMAGE, service={"shards": 3})
     (_, logins), *others = steps(job(objects, "kvorum-settings"))
     assert [urls for _, urls in others] == [[f"http://{host(name, n)}:8080" for n in range(3)] for name in SETS]
     assert logins == [url for _, urls in others for url in urls]

@@ -14,6 +14,7 @@ import yaml
 
 import api_server
 from chart import CHART, NAMESPACE, ROOT, SOUND, containers_of, helm, pods_of, render
+from chart_shards import OLD_IMAGE
 
 RULES, REDELIVER = "KVORUM_EVICTION_RULES", "KVORUM_REDELIVER_POPS"
 PREFIXES = "KVORUM_REDELIVER_PREFIXES"
@@ -22,7 +23,8 @@ DEFAULTS = yaml.safe_load((CHART / "values.yaml").read_text())["store"]["evictio
 
 
 def release(*flags, **store):
-    return render({**SOUND, "shards": 2, "store": store}, *flags)
+    """With an image that needs jobs. tenant.py checks the file that newer nodes follow."""
+    return render({**SOUND, "image": OLD_IMAGE, "shards": 2, "store": store}, *flags)
 
 
 def variable(objects, name, nodes="kvorum"):
@@ -99,11 +101,11 @@ def online(command, *flags, objects=(), **values):
 
 
 def check_reinstall():
-    """Goal: an install keeps the keys of each shard, and so does the attempt after its failure. Upgrades do not ask."""
+    """Goal: with an older image, an install keeps the keys of each shard, and so does the attempt after its failure."""
     failed = {"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": "kvorum-keep-keys-of-volumes"}}
 
     def keeps(*flags, **values):
-        parts = filter(None, yaml.safe_load_all(online("template", *flags, **values)))
+        parts = filter(None, yaml.safe_load_all(online("template", *flags, image=OLD_IMAGE, **values)))
         pods = pods_of({(part["kind"], part["metadata"]["name"]): part for part in parts})
         variables = [variable for _, pod in pods for one in containers_of(pod) for variable in one.get("env", [])]
         return [variable["value"] for variable in variables if variable["name"] == "KVORUM_KEEP_KEYS"]

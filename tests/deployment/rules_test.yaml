@@ -445,6 +445,24 @@ tests:
       - alertname: KvorumMemoryNearlyFull
         eval_time: 20m
 
+  - name: 'KvorumSettingNotApplied fires once for a cluster, and not while a change spreads'
+    interval: 1m
+    input_series:
+      - {series: 'kvorum_settings_unapplied{kvorum_cluster="a",node="1"}', values: 1x30}
+      - {series: 'kvorum_settings_unapplied{kvorum_cluster="a",node="2"}', values: 1x30}
+      - {series: 'kvorum_settings_unapplied{kvorum_cluster="b",node="1"}', values: 1x2 0x27}
+    alert_rule_test:
+      - alertname: KvorumSettingNotApplied
+        eval_time: 3m
+      - alertname: KvorumSettingNotApplied
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, kvorum_cluster: a}
+            exp_annotations:
+              summary: Cluster a has not applied a setting or the admin's password
+              description: The command `kvorum cluster status` names it and the reason.
+              runbook: src/docs/runbooks.md#kvorumsettingnotapplied
+
   - name: 'KvorumClockOffset fires: a clock that is slow'
     interval: 1m
     input_series:

@@ -3,10 +3,12 @@
 import base64
 import json
 import re
+import tempfile
 
 import yaml
 
-from chart import CASES, SOUND, HelmError, merged, pods_of, render
+import api_server
+from chart import CASES, NAMESPACE, SOUND, HelmError, merged, pods_of, render
 from chart_shards import against, hooks_of
 
 
@@ -87,17 +89,22 @@ def check_small_pod():
 def check_openshift():
     """Goal: no pod names an id there, unless the user has chosen it."""
 
-    def ids(values, *flags):
-        objects = render(SOUND | {"shards": 2, "backup": {"enabled": True}} | values, *flags)
+    def ids(values, has_cluster=False):
+        values = SOUND | {"shards": 2, "backup": {"enabled": True}} | values
+        server = api_server.namespace_with(NAMESPACE, [], {"security.openshift.io/v1": ["SecurityContextConstraint"]})
+        with server as kubeconfig, tempfile.NamedTemporaryFile("w") as file:
+            print(kubeconfig, file=file, flush=True)
+            flags = ["--dry-run=server", "--kubeconfig", file.name] if has_cluster else []
+            objects = render(values, "--api-versions=security.openshift.io/v1", *flags)
         pods = [pod for _, pod in pods_of(objects)] + [json.loads(objects["ConfigMap", "kvorum-undo"]["data"]["0"])]
         contexts = [pod["spec"]["securityContext"] for pod in pods]
         assert all(context["runAsNonRoot"] for context in contexts)
         return set(re.findall(r"\d+", str(contexts)))
 
-    api = "--api-versions=security.openshift.io/v1"
-    assert ids({}) == ids({"openShift": False}, api) == {"65532"}
-    assert ids({}, api) == ids({"openShift": True}) == set()
-    assert ids({"podSecurityContext": {"runAsUser": 1000}}, api) == {"1000"}
+    # Argo CD passes the API versions, but cannot see which ids the running nodes have.
+    assert ids({}) == ids({"openShift": False}, has_cluster=True) == {"65532"}
+    assert ids({}, has_cluster=True) == ids({"openShift": True}) == set()
+    assert ids({"podSecurityContext": {"runAsUser": 1000}}, has_cluster=True) == {"1000"}
 
 
 if __name__ == "__main__":

@@ -203,6 +203,13 @@ class Release:
         """The members by the names of their pods; two of the same name are two."""
         return [(member["name"].split(".")[0], member) for member in self.cluster(number)["members"]]
 
+    def settings(self, number=0):
+        return json.loads(self.run(number, "cluster", "settings", "--json"))
+
+    def await_settings(self, **wanted):
+        """Kubernetes takes up to two minutes to bring a changed file to the nodes."""
+        eventually(f"the settings {wanted}", lambda: wanted.items() <= self.settings().items())
+
     def leader(self, number=0):
         """The number of the leader's pod."""
         names = [name for name, member in self.members(number) if member["role"] == "leader"]
@@ -217,6 +224,28 @@ class Release:
 
     def await_whole(self, count, number=0, patience_s=PATIENCE_S):
         eventually(f"{count} voters and no other member", lambda: self.is_whole(range(count), number), patience_s)
+
+
+class Applied(Release):
+    """The same without cluster access, as a GitOps tool applies it."""
+
+    def manifest(self):
+        command = ["helm", "template", self.name, self.chart, "--skip-tests", "--namespace", self.namespace, "--values=-"]
+        return subprocess.check_output(command, input=json.dumps(self.values), text=True)
+
+    def install(self, **values):
+        self.values = SMALL
+        self.upgrade(**values)
+
+    def upgrade(self, wait=True, **values):
+        self.values = merged(self.values, values)
+        self.kubectl("apply", "-f", "-", text=self.manifest())
+        if wait:
+            self.kubectl("rollout", "status", f"statefulset/{self.name}", patience_s=2 * PATIENCE_S)
+
+    def uninstall(self):
+        self.kubectl("delete", "-f", "-", text=self.manifest())
+        eventually("the pods are gone", lambda: not self.pods())
 
 
 def pack(path, *packages):

@@ -4,6 +4,8 @@ import pytest
 
 import cluster
 
+pytest.register_assert_rewrite("tenant")
+
 
 @pytest.fixture(scope="module")
 def namespace(request):
@@ -15,6 +17,8 @@ def namespace(request):
     yield name
     if request.session.testsfailed:
         show(name)
+    # Kubernetes looks at a namespace again only minutes later, if it has found pods with a long grace period.
+    cluster.kubectl("--namespace", name, "delete", "statefulsets", "--all", "--cascade=foreground", check=False)
     cluster.kubectl("delete", "namespace", name, "--timeout=120s", check=False)
     cluster.recycle_volumes()
 

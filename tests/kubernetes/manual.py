@@ -18,6 +18,7 @@ class Manual:
     def __init__(self, directory, namespace):
         self.directory = directory
         self.blocks = blocks_of("guide/kubernetes.md") + blocks_of("kubernetes.md") + blocks_of("kubernetes_shards.md")
+        self.blocks += blocks_of("kubernetes_gitops.md")
         self.blocks += [block for block in blocks_of("upgrade.md") if block.startswith(("helm ", "kubectl "))]
         self.unused = set(self.blocks)
         about = shutil.copytree(CHART, directory / "helm/kvorum") / "Chart.yaml"

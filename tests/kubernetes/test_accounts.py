@@ -5,7 +5,6 @@ import pytest
 
 def test_everybody_has_to_log_in(release):
     """Goal: one command makes a cluster that nobody uses without a login. The jobs of the chart log in by themselves."""
-    # Helm waits for the job that sets `store.*`, and fails if that fails.
     release.install(backup={"enabled": True, "size": "900Mi"})
     release.await_whole(3)
     with pytest.raises(RuntimeError, match="unauthenticated"):

@@ -88,8 +88,14 @@ def test_a_lost_quorum(release):
     release.run(0, "set", "before", "the loss")
     pods = [release.pod(number) for number in range(3)]
     release.upgrade(wait=False, maintenance={"pods": pods})
+
+    def lose(number):
+        # A planned stop of the second voter would wait for the first.
+        release.kubectl("delete", "pvc", f"data-{pods[number]}", "--wait=false")
+        release.kubectl("delete", "pod", pods[number], "--grace-period=5")
+
     release.lose_volume(1)
-    release.lose_volume(2)
+    release.lose_volume(2, lambda: lose(2))
     release.kubectl("delete", "pod", pods[0])
     eventually("the first pod is kept", lambda: release.exec(0, "recover", "--yes", "--json"))
     release.upgrade(wait=False, maintenance={"pods": []})

@@ -1,6 +1,5 @@
 """The manual and the notes work as written, with default values. The tests follow one release, in order."""
 
-import json
 import re
 
 import pytest
@@ -31,6 +30,7 @@ def install_with_bucket(manual, *values):
 
 def lose_everything(manual, release):
     manual.run("helm uninstall kvorum")
+    manual.run("kvorum-pool")
     manual.run("pvc,secret,configmap")
     release.kubectl("delete", "secret", "kvorum-bucket")
     assert "/kvorum-admin" not in release.kubectl("get", "secret", "-o", "name")
@@ -38,16 +38,13 @@ def lose_everything(manual, release):
     recycle_volumes()
 
 
-def settings(release):
-    return json.loads(release.run(0, "cluster", "settings", "--json"))
-
-
 def test_install(manual, release):
     """Goal: one command makes a cluster that needs a login, and the notes lead to a password and a token."""
     notes = manual.follow("helm upgrade --install")
     assert "3 of 3 voters" in manual.follow("helm test")
-    # Port forwarding never returns.
-    *_, password, token = [manual.shell(line) for line in commands_of(notes) if "port-forward" not in line]
+    # Port forwarding never returns, and the cleanup comes later.
+    commands = [line for line in commands_of(notes) if "port-forward" not in line and "delete pvc" not in line]
+    *_, password, token = map(manual.shell, commands)
     assert password == release.secret("kvorum-admin", "password")
     assert manual.follow("base64 -d").strip() == password
     manual.follow("shop-redis")
@@ -67,7 +64,7 @@ def test_maintenance(manual, release):
     manual.shell(end)
     release.await_whole(3)
     manual.shell("helm upgrade kvorum helm/kvorum --reuse-values --set store.eviction=noeviction")
-    assert settings(release)["eviction"] == "noeviction"
+    release.await_settings(eviction="noeviction")
 
 
 def test_a_restore_of_a_wrong_file(manual, release):
@@ -77,7 +74,7 @@ def test_a_restore_of_a_wrong_file(manual, release):
     with pytest.raises(RuntimeError, match="again-kvorum-restore"):
         manual.shell(install.replace("latest", "wrong"))
     assert release.kubectl("get", "job/again-kvorum-restore", "-o", "jsonpath={.status.failed}") == "1"
-    with pytest.raises(RuntimeError, match="kubectl delete job .*instance=again"):
+    with pytest.raises(RuntimeError, match="kubectl delete .* job/again-kvorum-restore pvc/"):
         manual.shell(install.replace("helm install", "helm upgrade --install"))
     assert re.search(r"kvorum-\w+\.backup", manual.run("helm uninstall again"))
     recycle_volumes()
@@ -126,7 +123,7 @@ def test_a_lost_quorum(manual, release):
 
 
 def test_tokens_for_jobs(manual, release):
-    """Goal: with tokens of their own, the settings job and `helm test` need no password."""
+    """Goal: with tokens of their own, the jobs and `helm test` need no password."""
     manual.run("auth.tokensSecret")
     release.test()
     assert "admin-password" not in release.kubectl("get", "pod/kvorum-test", "-o", "json")
@@ -151,7 +148,7 @@ def test_uninstall(manual, release):
 
     manual.run("helm uninstall kvorum")
     assert len(left("pvc")) == 6
-    manual.run("instance=kvorum,app.kubernetes.io/component\n")
+    manual.run("kvorum-pool")
     assert left("pvc,secret") == {"persistentvolumeclaim/kvorum-backup", "secret/kvorum-admin", "secret/kvorum-cluster"}
     manual.run("pvc,secret,configmap")
     assert not left("all,pvc,secret,configmap,networkpolicy,role,rolebinding,serviceaccount")
@@ -170,11 +167,13 @@ def test_a_restore_from_a_bucket(manual, release, bucket):
     assert release.secret("kvorum-admin", "password") != old_password
     bucket.assert_restored()
     assert "grace" in release.run(1, "user", "list") and "precious:" in release.run(1, "evict", "list")
-    assert settings(release)["max_keys"] != 777
+    eventually("the report", lambda: "not applied: max_keys=777" in release.run(0, "cluster", "status"))
+    assert release.settings()["max_keys"] != 777
     assert bucket.back_up() == line
-    # The settings job logs in with the new password.
     manual.shell("helm upgrade kvorum helm/kvorum --reuse-values")
-    assert settings(release)["max_keys"] == 777
+    # The test logs in with the new password.
+    release.test()
+    assert release.settings()["max_keys"] == 777
 
 
 def test_two_shards_from_a_bucket(manual, release, bucket):
@@ -200,12 +199,12 @@ def test_gitops(manual, release):
     manual.shell(apply)
     release.await_whole(3)
     manual.shell(apply.replace("--skip-tests", "--skip-tests --set store.maxKeys=777"))
-    eventually("the new limit", lambda: settings(release)["max_keys"] == 777)
+    release.await_settings(max_keys=777)
 
 
 def test_no_command_is_left_out(manual):
-    """Goal: a new block needs a test here, in test_shards.py or in test_subchart.py. The image is given."""
-    for words in ("helm dependency update", "user passwd"):
+    """Goal: a new block needs a test here, in test_shards.py, test_subchart.py or tenant.py. The image is given."""
+    for words in ("helm dependency update", "in (node,shard)"):
         manual.block(words)
     unused = manual.unused - set(blocks_of("kubernetes_shards.md"))
     assert [block for block in unused if not block.startswith("docker build")] == []

@@ -68,6 +68,7 @@ def assert_two_even_shards(release):
 
 def delete_release(manual):
     manual.run("helm uninstall kvorum")
+    manual.run("kvorum-pool")
     manual.run("pvc,secret,configmap")
     recycle_volumes()
 
@@ -132,6 +133,7 @@ def test_keys_that_do_not_fit_stop_the_upgrade(manual, release, load, step):
     """Goal: a limit reaches both shards, and a drain that would exceed it leaves both as they are."""
     limit = LOAD_KEYS * 3 // 4
     upgrade(manual, f"store.maxKeys={limit}")
+    release.test()
     assert in_second(release, "cluster", "settings")["max_keys"] == limit
     before = second_uids(release)
     with step("lower shards to 1 in vain"), pytest.raises(RuntimeError, match="kvorum-drain"):
@@ -139,6 +141,7 @@ def test_keys_that_do_not_fit_stop_the_upgrade(manual, release, load, step):
     assert second_uids(release) == before
     assert_two_even_shards(release)
     upgrade(manual, "store.maxKeys=0")
+    release.test()
     assert_keys_are_kept(release, load)
 
 
@@ -203,7 +206,7 @@ def test_two_shards_are_restored(manual, release):
     manual.run("create job now")
     # A test cluster has too few volumes for two such releases.
     manual.run("helm uninstall kvorum")
-    manual.run("instance=kvorum,app.kubernetes.io/component\n")
+    manual.run("kvorum-pool")
     install = manual.block("restore.file=latest").strip() + " --set shards=2,service.shards=2"
     with pytest.raises(RuntimeError, match="again-kvorum-restore"):
         manual.shell(install.replace("latest", "wrong"))

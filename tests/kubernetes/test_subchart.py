@@ -9,11 +9,11 @@ import pytest
 
 from bucket import URL, Bucket
 from cluster import CHART, SMALL, Release, eventually, merged, pack, recycle_volumes
-from manual import PAGES, Manual
+from manual import PAGES, Manual, commands_of
 
 pytestmark = pytest.mark.short
 
-DEPENDENCY, VALUES, ENV = re.findall(r"```yaml\n(.*?)```", (PAGES / "kubernetes.md").read_text(), re.DOTALL)
+DEPENDENCY, VALUES, ENV = re.findall(r"```yaml\n(.*?)```", (PAGES / "kubernetes_gitops.md").read_text(), re.DOTALL)
 
 TEMPLATES = """
 apiVersion: v1
@@ -147,16 +147,19 @@ def test_restore_and_upgrade(shop, manual, nodes, bucket):
     for login in (f":{old_password}", "admin:password-of-the-admin"):
         assert send(shop, "GET key:0", login) == "AuthenticationError"
     deploy(shop, kvorum={"store": {"maxKeys": 777}})
-    assert json.loads(nodes.run(0, "cluster", "settings", "--json"))["max_keys"] == 777
+    nodes.await_settings(max_keys=777)
 
 
 def test_a_rejected_login(shop, manual, nodes):
-    """Goal: if the admin has another password, Helm prints the rejection. The command of the manual cures it."""
+    """Goal: if the admin has another password, an upgrade with a job prints the rejection and the command that cures it."""
     nodes.run(0, "user", "passwd", "admin", "--password-file", "/secrets/users/reports.password")
-    with pytest.raises(RuntimeError, match="(?s)kvorum user passwd admin.*user-passwd.*Failed"):
-        deploy(shop)
-    manual.shell(manual.block("user passwd").replace("kvorum-0", nodes.pod(0)))
     deploy(shop)
+    with pytest.raises(RuntimeError, match="(?s)kvorum user passwd admin.*user-passwd.*Failed"):
+        deploy(shop, kvorum={"placement": [{"prefix": "a:", "mode": "together"}]})
+    job = json.loads(shop.kubectl("get", "job", "shop-kvorum-login-or-user-passwd", "-o", "json"))
+    manual.shell(job["metadata"]["annotations"]["kubernetes.io/description"].partition("run: ")[2])
+    deploy(shop)
+    deploy(shop, kvorum={"placement": []})
 
 
 def test_a_password_replaces_a_generated_one(shop):
@@ -166,12 +169,39 @@ def test_a_password_replaces_a_generated_one(shop):
     eventually("the password", lambda: send(shop, "GET key:0", ":from-the-values") == "key:0")
 
 
+def test_the_cleanup_spares_a_neighbour(shop, manual):
+    """Goal: the commands of the notes delete the nodes' claims, and not that of the application's database."""
+    labels = {"name": "postgresql", "instance": "shop", "component": "primary"}
+    metadata = {"name": "data-shop-postgresql-0", "labels": {f"app.kubernetes.io/{key}": labels[key] for key in labels}}
+    spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+    claim = {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": metadata, "spec": spec}
+    shop.kubectl("create", "-f", "-", text=json.dumps(claim))
+    commands = [line for line in commands_of(install(shop, manual)) if "delete pvc" in line]
+    shop.uninstall()
+    manual.shell("\n".join(commands))
+    manual.shell(manual.block("pvc,secret,configmap").replace("=kvorum", "=shop-kvorum"))
+    assert shop.kubectl("get", "pvc", "-o", "name") == "persistentvolumeclaim/data-shop-postgresql-0"
+    assert "shop-kvorum" not in shop.kubectl("get", "job,secret,configmap", "-o", "name")
+    recycle_volumes()
+
+
+def test_a_long_release_name(shop):
+    """Goal: the application finds its Secret and its Service, although the chart shortens their names."""
+    long = Release(shop.chart, shop.namespace, "shop-review-feature-checkout-flow-1234")
+    small = merged(SMALL, {"replicaCount": 1, "persistence": {"enabled": False}})
+    long.values = {"kvorum": small, "reports": "a-password"}
+    deploy(long)
+    assert send(long, "SET key value") == "True"
+    long.uninstall()
+    eventually("the application is gone", lambda: not shop.kubectl("get", "pods", "-o", "name"))
+
+
 def test_without_cluster_access(shop, nodes):
     """Goal: the same parent chart restores and serves with a tool that applies the output of `helm template`."""
-    lose_everything(shop)
     secrets = {"auth": {"password": "another-admin-password"}, "clusterSecret": {"value": "a secret of the cluster"}}
     values = merged(shop.values, {"kvorum": secrets | {"replicaCount": 1, "store": {"maxKeys": 888}}})
     command = ["helm", "template", "shop", shop.chart, "--skip-tests", "--namespace", shop.namespace, "--values=-"]
     shop.kubectl("apply", "-f", "-", text=subprocess.check_output(command, input=json.dumps(values), text=True))
     eventually("a read", lambda: send(shop, "GET key:0") == "key:0")
-    eventually("the job", lambda: json.loads(nodes.run(0, "cluster", "settings", "--json"))["max_keys"] == 888)
+    eventually("the report", lambda: "not applied: max_keys=888" in nodes.run(0, "cluster", "status"))
+    assert nodes.settings()["max_keys"] == 777

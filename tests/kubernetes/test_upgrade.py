@@ -1,7 +1,5 @@
 """New versions of the program and of the values, and the way back."""
 
-import json
-
 import pytest
 
 from cluster import eventually, kubectl
@@ -63,12 +61,11 @@ def test_no_way_back_after_the_level_was_raised(release, step):
 
 
 def test_settings_reach_a_running_cluster(release, step):
-    """Goal: a changed limit is in force after the upgrade, though it only seeds a new cluster, and restarts nobody."""
+    """Goal: a changed limit reaches the running cluster, and restarts nobody."""
     before = release.uids()
     with step("change the limits"):
         release.upgrade(store={"maxBytes": "256MiB", "eviction": "noeviction"})
-        found = json.loads(release.run(1, "cluster", "settings", "--json"))
-    assert (found["max_bytes"], found["eviction"]) == (256 << 20, "noeviction")
+        release.await_settings(max_bytes=256 << 20, eviction="noeviction")
     assert release.uids() == before
 
 

@@ -292,6 +292,15 @@ groups:
           description: They take {{ $value | humanizePercentage }} of the limit. At the limit, the store rejects writes.
           runbook: src/docs/runbooks.md#kvorumneverkeysnearlimit
 
+      - alert: KvorumSettingNotApplied
+        expr: max by (namespace, kvorum_cluster, shard) (kvorum_settings_unapplied) == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Cluster {{ $labels.kvorum_cluster }} has not applied a setting or the admin's password
+          description: The command `kvorum cluster status` names it and the reason.
+          runbook: src/docs/runbooks.md#kvorumsettingnotapplied
+
       - alert: KvorumClockOffset
         expr: max by (namespace, kvorum_cluster, shard, node) (abs(kvorum_clock_offset_seconds)) > 1
         for: 5m

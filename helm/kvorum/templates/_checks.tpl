@@ -46,7 +46,7 @@
 {{- fail "serviceBinding.enabled: set resp.enabled=true, because the binding holds the Redis address" -}}
 {{- end -}}
 {{- $lasts := add $values.lifecycle.waitSeconds $values.lifecycle.deadlineSeconds | int -}}
-{{- if lt (int $values.terminationGracePeriodSeconds) $lasts -}}
+{{- if lt (include "kvorum.gracePeriod" . | int) $lasts -}}
 {{- fail (printf "terminationGracePeriodSeconds: set at least %d, the sum of lifecycle.waitSeconds and lifecycle.deadlineSeconds" $lasts) -}}
 {{- end -}}
 {{- if gt (int $values.lifecycle.drainSeconds) (int $values.lifecycle.deadlineSeconds) -}}
@@ -80,7 +80,7 @@
 {{- end -}}
 {{- $stored := include "kvorum.storedShards" . | int -}}
 {{- if and (lt $shards $stored) (lt $installed $stored) -}}
-{{- $claims := printf "app.kubernetes.io/instance=%s,kvorum-shard=%d" .Release.Name (sub $stored 1) -}}
+{{- $claims := printf "%s,kvorum-shard=%d" (include "kvorum.claimSelector" .) (sub $stored 1) -}}
 {{- fail (printf "shards is %d, but the release has the volumes of %d shards: set shards=%d. Only if shard %d was drained or never added, run `kubectl delete pvc --namespace %s --selector %s` instead" $shards $stored $stored (sub $stored 1) .Release.Namespace $claims) -}}
 {{- end -}}
 {{- /* A new release has no clients to disturb, and nobody can log in to a shard and write to it before it is added. */ -}}
@@ -145,7 +145,7 @@ WARNING: persistence.size is {{ .Values.persistence.size }}, but a full node tak
 
 {{/* Refuses an override without a matching object, because it would have no effect. */}}
 {{- define "kvorum.checkOverrides" -}}
-{{- $names := list "account" "adminSecret" "alerts" "autoscaler" "backendTLSPolicy" "backup" "backupClaim" "bindingSecret" "clientCertificate" "clusterSecret" "configMap" "credentialsSecret" "drainJob" "headlessService" "httpRoute" "ingress" "keepKeysJob" "leaderService" "loginCheckJob" "monitor" "networkPolicy" "peerCertificate" "placementJob" "podDisruptionBudget" "readReplicas" "readService" "restore" "restoreClaim" "role" "roleBinding" "rollbackGuard" "service" "settingsJob" "shardCheckJob" "shardCount" "shardMarker" "shardsJob" "shardsNetworkPolicy" "statefulSet" "test" "undo" "userSecret" "users" -}}
+{{- $names := list "account" "adminSecret" "alerts" "autoscaler" "backendTLSPolicy" "backup" "backupClaim" "bindingSecret" "clientCertificate" "clusterSecret" "configMap" "credentialsSecret" "drainJob" "headlessService" "httpRoute" "ingress" "keepKeysJob" "leaderService" "loginCheckJob" "monitor" "networkPolicy" "peerCertificate" "placementJob" "podDisruptionBudget" "readReplicas" "readService" "restore" "restoreClaim" "role" "roleBinding" "rollbackGuard" "service" "settingsJob" "settingsTest" "shardCheckJob" "shardCount" "shardMarker" "shardsJob" "shardsNetworkPolicy" "statefulSet" "test" "undo" "userSecret" "users" -}}
 {{- range $name, $_ := .Values.overrides -}}
 {{- if not (has $name $names) }}{{ fail (printf "overrides.%s: unknown object; set one of %s" $name (join ", " $names)) }}{{ end -}}
 {{- end -}}

@@ -1,4 +1,4 @@
-{{/* The configuration file of the nodes. */}}
+{{/* The files of the nodes: their configuration, and the cluster settings that they follow. */}}
 
 {{- define "kvorum.listen" -}}
 {{- $host := contains ":" .root.Values.listenAddress | ternary (printf "[%s]" .root.Values.listenAddress) .root.Values.listenAddress -}}
@@ -91,17 +91,41 @@ lifecycle:
   maintenance: {{ quote . }}
 {{- end }}
 store:
-  eviction: {{ include "kvorum.eviction" . }}
-  max_bytes: {{ include "kvorum.bytes" .Values.store.maxBytes }}
-  max_keys: {{ .Values.store.maxKeys | int64 }}
-  {{- with .Values.store.maxValueBytes }}
-  max_value_bytes: {{ include "kvorum.bytes" . }}
-  {{- end }}
+  {{- include "kvorum.limits" . | nindent 2 }}
 {{- end -}}
 
-{{/* The eviction policy, by the name that an older image accepts too. */}}
-{{- define "kvorum.eviction" -}}
-{{- get (dict "allkeys-lru" "lru" "allkeys-lfu" "lfu") .Values.store.eviction | default .Values.store.eviction -}}
+{{/* The settings of one shard. The policy has the name that an older image accepts too. */}}
+{{- define "kvorum.limits" -}}
+eviction: {{ get (dict "allkeys-lru" "lru" "allkeys-lfu" "lfu") .Values.store.eviction | default .Values.store.eviction }}
+max_bytes: {{ include "kvorum.bytes" .Values.store.maxBytes }}
+max_keys: {{ .Values.store.maxKeys | int64 }}
+{{- with .Values.store.maxValueBytes }}
+max_value_bytes: {{ include "kvorum.bytes" . }}
+{{- end }}
+{{- end -}}
+
+{{/* Not empty if the nodes follow `store.*`. They cannot tell a volume that a job has restored from that of an earlier release. */}}
+{{- define "kvorum.followsSettings" -}}
+{{- if and .Values.settingsJob.enabled (not (and .Values.restore.enabled .Release.IsInstall)) }}true{{ end -}}
+{{- end -}}
+
+{{/* A cluster that restores from a URL keeps the limits of its backup until this text changes, so the first upgrade changes it. */}}
+{{- define "kvorum.settingsFile" -}}
+# Rendered for an {{ .Release.IsInstall | ternary "install" "upgrade" }}.
+{{- if include "kvorum.followsSettings" . }}
+keep_keys = {{ not .Values.settingsJob.allowEviction }}
+{{- if include "kvorum.rebalances" . }}
+shards = {{ include "kvorum.shards" . }}
+{{- end }}
+{{- range $name, $value := include "kvorum.limits" . | fromYaml }}
+{{ $name }} = {{ toJson $value }}
+{{- end }}
+{{- range $name, $value := dict "redeliver_pops" .Values.store.redeliverPops "announce_cluster" .Values.store.announceCluster }}
+{{- if and (kindIs "bool" $value) (not $.Shard) }}
+{{ $name }} = {{ $value }}
+{{- end }}
+{{- end }}
+{{- end }}
 {{- end -}}
 
 {{/* `yes`, `no`, or nothing if the value is unset. */}}

@@ -4,7 +4,7 @@
 {{- define "kvorum.fullname" -}}
 {{- $name := .Values.nameOverride | default .Chart.Name -}}
 {{- if .Values.fullnameOverride -}}
-{{- $name = .Values.fullnameOverride -}}
+{{- $name = tpl .Values.fullnameOverride . -}}
 {{- else if not (contains $name .Release.Name) -}}
 {{- $name = printf "%s-%s" .Release.Name $name -}}
 {{- else -}}
@@ -48,11 +48,22 @@ app.kubernetes.io/component: {{ . }}
 {{- end }}
 {{- end -}}
 
+{{/* A parent chart shares the label `instance`, and an alias may share `name`. Only this chart sets `kvorum-release`. */}}
 {{- define "kvorum.labels" -}}
 {{- $labels := dict "app.kubernetes.io/managed-by" .Release.Service "app.kubernetes.io/version" .Chart.AppVersion -}}
 {{- $chart := printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" | trunc 63 -}}
-{{- $labels = merge $labels (dict "helm.sh/chart" $chart) (include "kvorum.selector" (list . "") | fromYaml) -}}
+{{- $labels = merge $labels (dict "helm.sh/chart" $chart "kvorum-release" (include "kvorum.fullname" .)) (include "kvorum.selector" (list . "") | fromYaml) -}}
 {{ merge $labels .Values.commonLabels | toYaml }}
+{{- end -}}
+
+{{/* The claim templates are immutable and lack `kvorum-release`. So a command selects claims by this, and by a label of Kvorum. */}}
+{{- define "kvorum.claimSelector" -}}
+{{ include "kvorum.selector" (list . "") | replace ": " "=" | replace "\n" "," }}
+{{- end -}}
+
+{{/* Not empty if the tag names a version whose nodes follow no files. */}}
+{{- define "kvorum.hasOldImage" -}}
+{{- if regexMatch "^v?0\\.[1-5]($|[^0-9])" (toString .Values.image.tag) }}true{{ end -}}
 {{- end -}}
 
 {{- define "kvorum.image" -}}
@@ -86,9 +97,14 @@ app.kubernetes.io/component: {{ . }}
 {{- end -}}
 {{- end -}}
 
+{{/* The DNS name of the service for clients. */}}
+{{- define "kvorum.host" -}}
+{{ include "kvorum.fullname" . }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{- end -}}
+
 {{/* The address of the service for clients. */}}
 {{- define "kvorum.url" -}}
-{{ .Values.tls.clients.enabled | ternary "https" "http" }}://{{ include "kvorum.fullname" . }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}:{{ .Values.service.ports.http }}
+{{ .Values.tls.clients.enabled | ternary "https" "http" }}://{{ include "kvorum.host" . }}:{{ .Values.service.ports.http }}
 {{- end -}}
 
 {{/* The addresses of the voters of a shard, separated by commas. */}}
@@ -111,7 +127,7 @@ app.kubernetes.io/component: {{ . }}
 
 {{/* The address of the service for Redis clients. */}}
 {{- define "kvorum.redisUrl" -}}
-{{ .Values.tls.clients.enabled | ternary "rediss" "redis" }}://{{ include "kvorum.fullname" . }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}:{{ .Values.service.ports.resp }}
+{{ .Values.tls.clients.enabled | ternary "rediss" "redis" }}://{{ include "kvorum.host" . }}:{{ .Values.service.ports.resp }}
 {{- end -}}
 
 {{/*

@@ -1,4 +1,4 @@
-{{/* Pods that run nodes, and pods of jobs. */}}
+{{/* Pods that run nodes, and the parts that all pods share. */}}
 
 {{/* Fields that all pods of the chart share. Kubernetes would describe each service of the namespace in variables. */}}
 {{- define "kvorum.anyPod" -}}
@@ -28,12 +28,12 @@ schedulerName: {{ . }}
 
 {{/*
 OpenShift's default policy assigns the ids, and rejects a pod that names others. Nodes that already run with the default ids keep
-them, because their files belong to that user.
+them, because their files belong to that user. Without cluster access those are unknown, although Argo CD passes the API versions.
 */}}
 {{- define "kvorum.podSecurityContext" -}}
 {{- $context := .Values.podSecurityContext | default dict -}}
 {{- $assignsIds := .Values.openShift -}}
-{{- if and (kindIs "invalid" $assignsIds) (.Capabilities.APIVersions.Has "security.openshift.io/v1") -}}
+{{- if and (kindIs "invalid" $assignsIds) (.Capabilities.APIVersions.Has "security.openshift.io/v1") (include "kvorum.hasCluster" .) -}}
 {{- $nodes := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "kvorum.fullname" .) -}}
 {{- $isRejected := and (dig "spec" "replicas" 0 $nodes) (not (dig "status" "replicas" 0 $nodes)) -}}
 {{- $assignsIds = or $isRejected (not (dig "spec" "template" "spec" "securityContext" "runAsUser" 0 $nodes)) -}}
@@ -52,14 +52,32 @@ securityContext: {{ toJson . }}
 {{- end }}
 {{- end -}}
 
+{{/* A field of `allPods` below the values of one pod, as JSON. Takes the root, the name of the field and those values. */}}
+{{- define "kvorum.overAllPods" -}}
+{{- get ((index . 0).Values.allPods | default dict) (index . 1) | default dict | deepCopy | merge (index . 2 | default dict | deepCopy) | toJson -}}
+{{- end -}}
+
+{{/*
+A node waits for most of this time while its stop would cost the quorum. A sidecar that ignores SIGTERM would delay every stop
+for as long.
+*/}}
+{{- define "kvorum.gracePeriod" -}}
+{{- .Values.terminationGracePeriodSeconds | default (or .Values.extraContainers (include "kvorum.hasOldImage" .) | empty | ternary 86400 60) | int -}}
+{{- end -}}
+
 {{/* A StatefulSet of nodes. Takes the root, and the `pool`, the `replicas` and the `resources` of the set. */}}
 {{- define "kvorum.nodeSet" -}}
 {{- $root := .root -}}
 {{- $labels := include "kvorum.nodes" (list $root .pool) | fromYaml -}}
-{{- $serving := dict -}}
+{{- $further := dict "kvorum-release" (include "kvorum.fullname" $root) -}}
 {{- if and $root.Shard (lt (int $root.Shard) (include "kvorum.servingShards" $root | int)) -}}
-{{- $serving = dict "kvorum-pool" "voters" -}}
+{{- $_ := set $further "kvorum-pool" "voters" -}}
 {{- end -}}
+{{- $grace := include "kvorum.gracePeriod" $root | int -}}
+{{- $stopSeconds := add $root.Values.lifecycle.deadlineSeconds 5 -}}
+{{- /* A node that fails this probe hangs, and does not get the long grace period. */ -}}
+{{- $alive := dict "httpGet" (dict "path" "/healthz" "port" "ops") -}}
+{{- $restart := dict "terminationGracePeriodSeconds" (add $stopSeconds $root.Values.lifecycle.waitSeconds | min $grace) -}}
 {{- $hasAdmin := and $root.Values.auth.enabled (not $root.Shard) -}}
 {{- $hasUsers := and $hasAdmin $root.Values.auth.users -}}
 apiVersion: apps/v1
@@ -79,17 +97,14 @@ spec:
     matchLabels: {{ toJson $labels }}
   template:
     metadata:
-      labels: {{ merge (deepCopy $labels) $serving $root.Values.podLabels | toJson }}
-      annotations:
-        checksum/config: {{ include "kvorum.allSettings" $root | sha256sum }}
-        {{- with $root.Values.podAnnotations }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
+      labels: {{ merge (deepCopy $labels) $further $root.Values.podLabels | toJson }}
+      {{- $checksum := dict "checksum/config" (include "kvorum.allSettings" $root | sha256sum) }}
+      annotations: {{ include "kvorum.overAllPods" (list $root "annotations" (merge (dict) ($root.Values.podAnnotations | default dict) $checksum)) }}
     spec:
       {{- include "kvorum.anyPod" $root | nindent 6 }}
       serviceAccountName: {{ include "kvorum.serviceAccount" $root }}
       automountServiceAccountToken: {{ include "kvorum.asksApiServer" $root | eq "true" }}
-      terminationGracePeriodSeconds: {{ $root.Values.terminationGracePeriodSeconds }}
+      terminationGracePeriodSeconds: {{ $grace }}
       {{- with include "kvorum.affinity" $root | fromYaml }}
       affinity: {{ toJson . }}
       {{- end }}
@@ -108,18 +123,15 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - {name: KVORUM_CONFIG, value: /etc/kvorum/kvorum.toml}
             - {name: KVORUM_PEER__ADVERTISE, value: "$(POD_NAME).{{ include "kvorum.peerDomain" $root }}:7000"}
-            {{- /*
-            An older image ignores these variables, but would reject their settings in the file. They only seed a new cluster,
-            so they come from the ConfigMap, where a change restarts no node.
-            */}}
-            - name: KVORUM_EVICTION_RULES
-              valueFrom: {configMapKeyRef: {name: {{ include "kvorum.shardName" $root }}, key: eviction-rules, optional: true}}
-            - name: KVORUM_REDELIVER_PREFIXES
-              valueFrom: {configMapKeyRef: {name: {{ include "kvorum.shardName" $root }}, key: redeliver-prefixes, optional: true}}
-            - name: KVORUM_REDELIVER_POPS
-              valueFrom: {configMapKeyRef: {name: {{ include "kvorum.shardName" $root }}, key: redeliver-pops, optional: true}}
-            - name: KVORUM_ANNOUNCE_CLUSTER
-              valueFrom: {configMapKeyRef: {name: {{ include "kvorum.shardName" $root }}, key: announce-cluster, optional: true}}
+            {{- /* An older image ignores the following variables, but would reject their settings in the file. */}}
+            - {name: KVORUM_SETTINGS_FILE, value: /etc/kvorum/settings.toml}
+            - {name: KVORUM_FOLLOW_ADMIN_PASSWORD, value: "{{ $hasAdmin | empty | not }}"}
+            - {name: KVORUM_QUORUM_WAIT_S, value: "{{ sub $grace $stopSeconds | max 0 }}"}
+            {{- /* These only seed a new cluster, so they come from the ConfigMap, where a change restarts no node. */}}
+            {{- range list "eviction-rules" "redeliver-prefixes" "redeliver-pops" "announce-cluster" }}
+            - name: KVORUM_{{ snakecase . | upper }}
+              valueFrom: {configMapKeyRef: {name: {{ include "kvorum.shardName" $root }}, key: {{ . }}, optional: true}}
+            {{- end }}
             {{- include "kvorum.undoCommandVariable" $root | nindent 12 }}
             {{- include "kvorum.undoWindow" $root | nindent 12 }}
             {{- include "kvorum.bucketVariables" $root | nindent 12 }}
@@ -158,12 +170,10 @@ spec:
           lifecycle:
             preStop:
               exec: {command: [/usr/local/bin/kvorum, lifecycle, pre-stop]}
-          startupProbe: {{ merge (dict "httpGet" (dict "path" "/healthz" "port" "ops")) $root.Values.probes.startup | toJson }}
-          livenessProbe: {{ merge (dict "httpGet" (dict "path" "/healthz" "port" "ops")) $root.Values.probes.liveness | toJson }}
+          startupProbe: {{ merge (deepCopy $alive) $root.Values.probes.startup $restart | toJson }}
+          livenessProbe: {{ merge (deepCopy $alive) $root.Values.probes.liveness $restart | toJson }}
           readinessProbe: {{ merge (dict "httpGet" (dict "path" "/readyz" "port" "ops")) $root.Values.probes.readiness | toJson }}
-          {{- with .resources | default $root.Values.resources }}
-          resources: {{ toJson . }}
-          {{- end }}
+          resources: {{ include "kvorum.overAllPods" (list $root "resources" (.resources | default $root.Values.resources)) }}
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: config, mountPath: /etc/kvorum, readOnly: true}
@@ -263,7 +273,7 @@ spec:
 {{- end -}}
 
 {{- define "kvorum.affinity" -}}
-{{- $affinity := deepCopy .Values.affinity -}}
+{{- $affinity := include "kvorum.overAllPods" (list . "affinity" .Values.affinity) | fromJson -}}
 {{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" (include "kvorum.nodes" (list . "") | fromYaml)) -}}
 {{- $apart := dict -}}
 {{- if eq .Values.podAntiAffinity "hard" -}}
@@ -302,119 +312,4 @@ spec:
 {{/* Whether the nodes need the API server, and with it a token. */}}
 {{- define "kvorum.asksApiServer" -}}
 {{- or .Values.scaling.leave .Values.service.leader.enabled -}}
-{{- end -}}
-
-{{/* Whether a job logs in by itself, with the password of the first admin. */}}
-{{- define "kvorum.logsIn" -}}
-{{- and .Values.auth.enabled (not .Values.auth.tokensSecret) -}}
-{{- end -}}
-
-{{/*
-The step of a job that logs in. Only this step sees the password: the next ones get a token with no more rights than the job
-needs. Takes the `root`, the `url` of the servers, the `rights` as arguments of `kvorum login`, and the token's `ttl` unless it is
-an hour.
-*/}}
-{{- define "kvorum.login" -}}
-{{- if include "kvorum.logsIn" .root | eq "true" -}}
-- name: login
-  {{- include "kvorum.anyContainer" .root | nindent 2 }}
-  args: {{ concat (list "login" (printf "--name=%s" .root.Values.auth.adminName) "--password-file=/secrets/admin/password" (print "--ttl=" (.ttl | default "1h"))) .rights | toJson }}
-  env:
-    - {name: KVORUM_URL, value: {{ .url | quote }}}
-    {{- include "kvorum.credentials" (list .root "") | nindent 4 }}
-  volumeMounts:
-    - {name: admin-password, mountPath: /secrets/admin, readOnly: true}
-    {{- include "kvorum.jobMounts" .root | nindent 4 }}
-  resources:
-    requests: {cpu: 10m, memory: 32Mi}
-    limits: {memory: 64Mi}
-{{- end -}}
-{{- end -}}
-
-{{/* Variables by which a job shows its token and knows the nodes. Takes the root and the name of the job. */}}
-{{- define "kvorum.credentials" -}}
-{{- $root := index . 0 -}}
-{{- if include "kvorum.logsIn" $root | eq "true" }}
-- {name: XDG_CONFIG_HOME, value: /token}
-{{- else if $root.Values.auth.enabled }}
-- name: KVORUM_TOKEN
-  valueFrom: {secretKeyRef: {name: {{ tpl $root.Values.auth.tokensSecret $root }}, key: {{ index . 1 }}}}
-{{- end }}
-{{- if $root.Values.tls.clients.enabled }}
-- {name: KVORUM_CA, value: /secrets/authority/ca.crt}
-{{- end }}
-{{- end -}}
-
-{{/* The token of a job and the authority of the nodes' certificate: mounts, and their volumes. */}}
-{{- define "kvorum.jobMounts" -}}
-{{- if include "kvorum.logsIn" . | eq "true" }}
-- {name: token, mountPath: /token}
-{{- end }}
-{{- if .Values.tls.clients.enabled }}
-- {name: authority, mountPath: /secrets/authority, readOnly: true}
-{{- end }}
-{{- end -}}
-{{- define "kvorum.jobVolumes" -}}
-{{- if include "kvorum.logsIn" . | eq "true" }}
-- {name: token, emptyDir: {medium: Memory, sizeLimit: 1Mi}}
-- {name: admin-password, secret: {{ include "kvorum.credentialVolume" (list . "admin" "password") }}}
-{{- end }}
-{{- if .Values.tls.clients.enabled }}
-- name: authority
-  secret:
-    secretName: {{ include "kvorum.clientCertificateName" . }}
-    items: [{key: ca.crt, path: ca.crt}]
-{{- end }}
-{{- end -}}
-
-{{/* The pod of a job: one that runs the program as a client, and ends. Takes the root and the component. */}}
-{{- define "kvorum.jobPod" -}}
-{{- $root := index . 0 -}}
-metadata:
-  labels: {{ include "kvorum.selector" . | fromYaml | merge (deepCopy $root.Values.podLabels) | toJson }}
-spec:
-  {{- include "kvorum.anyPod" $root | nindent 2 }}
-  automountServiceAccountToken: false
-{{- end -}}
-
-{{/* A step of a job that runs one admin command. Takes the `root`, a `name`, the `url` of the servers, the `args`, and any `env`. */}}
-{{- define "kvorum.adminStep" -}}
-name: {{ .name }}
-{{ include "kvorum.anyContainer" .root }}
-args: {{ toJson .args }}
-env:
-  - {name: KVORUM_URL, value: {{ quote .url }}}
-  {{- include "kvorum.credentials" (list .root "settings") | nindent 2 }}
-  {{- range .env }}
-  - {{ toJson . }}
-  {{- end }}
-{{- with include "kvorum.jobMounts" .root }}
-volumeMounts:
-  {{- . | nindent 2 }}
-{{- end }}
-resources:
-  requests: {cpu: 10m, memory: 32Mi}
-  limits: {memory: 64Mi}
-{{- end -}}
-
-{{/*
-The containers and volumes of a job that logs in and runs admin commands in order: the image has no shell. Takes the `root`, the
-`steps` without their root, and optionally the `ttl` of the token.
-*/}}
-{{- define "kvorum.adminSteps" -}}
-{{- $urls := list -}}
-{{- range .steps }}{{ $urls = append $urls .url }}{{ end -}}
-{{- $login := dict "root" .root "url" (uniq $urls | join ",") "rights" (list "--role=admin") "ttl" .ttl -}}
-{{- $containers := include "kvorum.login" $login | fromYamlArray -}}
-{{- range .steps -}}
-{{- $containers = append $containers (include "kvorum.adminStep" (set . "root" $.root) | fromYaml) -}}
-{{- end -}}
-{{- with initial $containers }}
-initContainers: {{ toJson . }}
-{{- end }}
-containers: [{{ last $containers | toJson }}]
-{{- with include "kvorum.jobVolumes" .root }}
-volumes:
-  {{- . | nindent 2 }}
-{{- end }}
 {{- end -}}

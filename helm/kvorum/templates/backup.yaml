@@ -69,51 +69,13 @@ The program checks a backup before it gives it its name, and then removes the ol
 them the backup itself is the first step, an init container.
 */}}
 {{- define "kvorum.backupJob" -}}
-{{- $pod := include "kvorum.jobPod" (list . "backup") | fromYaml -}}
+{{- $backup := .Values.backup -}}
+{{- $step := dict "name" "backup" "url" (include "kvorum.shardUrl" .) "args" (list "backup" "/backup" (print "--keep=" (int64 $backup.keep)))
+  "token" "backup" "resources" $backup.resources "mounts" (list (dict "name" "backup" "mountPath" "/backup")) -}}
+{{- $volume := dict "name" "backup" "persistentVolumeClaim" (dict "claimName" (include "kvorum.backupClaimName" .)) -}}
 backoffLimit: 20
 template:
-  metadata: {{ toJson $pod.metadata }}
-  spec:
-    {{- toYaml $pod.spec | nindent 4 }}
-    restartPolicy: OnFailure
-    {{- $login := include "kvorum.login" (dict "root" . "url" (include "kvorum.shardUrl" .) "rights" (list "--role=admin")) }}
-    {{- $backup := include "kvorum.backupStep" . }}
-    {{- if .Values.backup.extraContainers }}
-    initContainers:
-      {{- list $login $backup | compact | join "\n" | nindent 6 }}
-    {{- else }}
-    {{- with $login }}
-    initContainers:
-      {{- . | nindent 6 }}
-    {{- end }}
-    containers:
-      {{- $backup | nindent 6 }}
-    {{- end }}
-    {{- with .Values.backup.extraContainers }}
-    containers:
-      {{- range . }}
-      {{- $mounts := append (.volumeMounts | default list) (dict "name" "backup" "mountPath" "/backup") }}
-      - {{ merge (dict "volumeMounts" $mounts) . | toJson }}
-      {{- end }}
-    {{- end }}
-    volumes:
-      - name: backup
-        persistentVolumeClaim: {claimName: {{ include "kvorum.backupClaimName" . }}}
-      {{- include "kvorum.jobVolumes" . | nindent 6 }}
-      {{- with .Values.backup.extraVolumes }}
-      {{- toYaml . | nindent 6 }}
-      {{- end }}
-{{- end }}
-
-{{- define "kvorum.backupStep" -}}
-- name: backup
-  {{- include "kvorum.anyContainer" . | nindent 2 }}
-  args: [backup, /backup, "--keep={{ .Values.backup.keep }}"]
-  env:
-    - {name: KVORUM_URL, value: {{ include "kvorum.shardUrl" . | quote }}}
-    {{- include "kvorum.credentials" (list . "backup") | nindent 4 }}
-  resources: {{ toJson .Values.backup.resources }}
-  volumeMounts:
-    - {name: backup, mountPath: /backup}
-    {{- include "kvorum.jobMounts" . | nindent 4 }}
+  {{- include "kvorum.clientPod" (dict "root" . "component" "backup" "restartPolicy" "OnFailure" "steps" (list $step)
+    "containers" (include "kvorum.withBackupMount" $backup.extraContainers | fromJsonArray)
+    "volumes" (prepend ($backup.extraVolumes | default list) $volume)) | nindent 2 }}
 {{- end }}

@@ -106,6 +106,13 @@ data:
 {{- end }}
 {{- end }}
 
+{{/* For a parent chart: the `secretKeyRef` of a user's password. Takes the root and the name of the user. */}}
+{{- define "kvorum.passwordRef" -}}
+{{- $sources := include "kvorum.credentialSources" (first .) | fromJson -}}
+{{- $source := get $sources (print "user-" (last .)) | required (printf "auth.users has no user %s" (last .)) -}}
+{{- $source.ownName | empty | ternary (pick $source "name" "key") (dict "name" $source.ownName "key" "password") | toJson -}}
+{{- end }}
+
 {{/* For `extraObjects`. */}}
 {{- define "kvorum.clusterSecretName" }}{{ (include "kvorum.credentialSources" . | fromJson).cluster.name }}{{ end }}
 {{- define "kvorum.adminSecretName" }}{{ ((include "kvorum.credentialSources" . | fromJson).admin).name }}{{ end }}

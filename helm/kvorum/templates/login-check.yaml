@@ -6,44 +6,23 @@ kubectl --namespace {{ .Release.Namespace }} exec {{ include "kvorum.fullname" .
 {{- end }}
 
 {{/*
-A cluster rejects the login of the jobs if the password has changed only in the Secret or only in the cluster. A restored one also
-does if its shards are detached, or if the admin has kept the backup's password.
+A cluster rejects the login of the jobs if somebody has changed the password only in the cluster. A restored one also does if its
+shards are detached, or if the admin has kept the backup's password.
 
-The jobs would repeat it until Helm times out, and Helm prints no logs of init containers. This job runs first, and ends after
-three rejections; an election can cause one. An older image prints no advice, so the name in Helm's error points to the command.
+The jobs would repeat it until Helm times out, and Helm prints no logs of init containers. So this job runs before any other. Its
+retries outlast an election, and the two minutes in which the nodes follow a changed Secret.
 */}}
 {{- define "kvorum.loginCheckJob" }}
 {{- $restores := or .Values.restore.enabled (include "kvorum.restoreUrl" .) }}
-{{- $hasJobs := and .Values.settingsJob.enabled (include "kvorum.isRunning" .) (not (include "kvorum.skipsResharding" .)) }}
-{{- if and (or $restores .Release.IsUpgrade) $hasJobs (include "kvorum.logsIn" . | eq "true") (include "kvorum.hasCluster" .) }}
-{{- $pod := include "kvorum.jobPod" (list . "settings") | fromYaml }}
-apiVersion: batch/v1
-kind: Job
-metadata:
-  name: {{ include "kvorum.fullname" . }}-login-or-user-passwd
-  labels: {app.kubernetes.io/component: settings}
-  annotations:
-    kubernetes.io/description: {{ print "If the password is wrong, run: " (include "kvorum.passwordCommand" .) | quote }}
-    helm.sh/hook: post-install,post-upgrade,post-rollback
-    helm.sh/hook-weight: "-4"
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
-    helm.sh/hook-output-log-policy: hook-failed
-spec:
-  backoffLimit: 2
-  activeDeadlineSeconds: {{ include "kvorum.reshardingDeadline" . }}
-  # The Service is unreachable until a node is ready, which is no rejection.
-  podFailurePolicy:
-    rules:
-      - action: Ignore
-        onExitCodes: {operator: In, values: [4, 6]}
-  template:
-    metadata: {{ toJson $pod.metadata }}
-    spec:
-      {{- toYaml $pod.spec | nindent 6 }}
-      restartPolicy: Never
-      containers:
-        {{- include "kvorum.login" (dict "root" . "url" (include "kvorum.url" .) "rights" (list "--role=reader") "ttl" "1m") | nindent 8 }}
-      volumes:
-        {{- include "kvorum.jobVolumes" . | nindent 8 }}
+{{- $isOld := include "kvorum.hasOldImage" . }}
+{{- $needsJobs := or (and $isOld .Values.settingsJob.enabled) .Values.placement (ne (include "kvorum.shards" .) "1") }}
+{{- $hasJobs := and $needsJobs (include "kvorum.isRunning" .) (not (include "kvorum.skipsResharding" .)) }}
+{{- if and (or $restores .Release.IsUpgrade) $hasJobs (include "kvorum.logsIn" .) (include "kvorum.hasCluster" .) }}
+{{- /* The Service is unreachable until a node is ready, which is no rejection. */}}
+{{- include "kvorum.hookJob" (dict "root" . "name" "login-or-user-passwd" "component" "settings" "weight" -4
+  "backoffLimit" (empty $isOld | ternary 4 2) "deadline" (include "kvorum.reshardingDeadline" .) "restartPolicy" "Never"
+  "description" (print "If the password is wrong, run: " (include "kvorum.passwordCommand" .))
+  "rules" (list (dict "action" "Ignore" "onExitCodes" (dict "operator" "In" "values" (list 4 6))))
+  "steps" list "url" (include "kvorum.url" .) "rights" (list "--role=reader") "ttl" "1m") }}
 {{- end }}
 {{- end }}

@@ -36,7 +36,7 @@ removed from the least specific one.
 
 {{/*
 Sets the rules before any shard is added. Setting a rule twice changes nothing. A rejected rule ends the job at once, but a login
-is repeated, because the nodes may still be starting. A restore brings the rules of the backup. It is named like the settings job.
+is repeated, because the nodes may still be starting. A restore brings the rules of the backup.
 */}}
 {{- define "kvorum.placementJob" }}
 {{- $wait := dict "name" "KVORUM_WAIT" "value" (print (include "kvorum.reshardingDeadline" .) "s") }}
@@ -45,30 +45,11 @@ is repeated, because the nodes may still be starting. A restore brings the rules
 {{- $steps = append $steps (dict "name" (print "place-" $at) "args" $args "env" (list $wait)) }}
 {{- end }}
 {{- if and $steps (include "kvorum.isRunning" .) (not (include "kvorum.skipsResharding" .)) }}
-{{- $offline := not (include "kvorum.hasCluster" .) }}
-apiVersion: batch/v1
-kind: Job
-metadata:
-  name: {{ include "kvorum.fullname" . }}-placement{{ if $offline }}-{{ list .Chart .Values | toJson | sha256sum | trunc 8 }}{{ end }}
-  labels: {app.kubernetes.io/component: resharding}
-  annotations:
-    helm.sh/hook: post-install,post-upgrade,post-rollback
-    helm.sh/hook-weight: "-3"
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
-    helm.sh/hook-output-log-policy: hook-failed
-spec:
-  backoffLimit: 20
-  {{- if $offline }}
-  ttlSecondsAfterFinished: 60
-  {{- end }}
-  podFailurePolicy:
-    rules:
-      {{- if include "kvorum.logsIn" . | eq "true" }}
-      - action: Count
-        onExitCodes: {containerName: login, operator: NotIn, values: [0]}
-      {{- end }}
-      - action: FailJob
-        onExitCodes: {operator: In, values: [2, 5]}
-  {{- include "kvorum.reshardingSpec" (dict "root" . "count" 1 "steps" $steps "restartPolicy" "Never") | nindent 2 }}
+{{- $rules := list (dict "action" "FailJob" "onExitCodes" (dict "operator" "In" "values" (list 2 5))) }}
+{{- if include "kvorum.logsIn" . }}
+{{- $rules = prepend $rules (dict "action" "Count" "onExitCodes" (dict "containerName" "login" "operator" "NotIn" "values" (list 0))) }}
+{{- end }}
+{{- include "kvorum.reshardingJob" (dict "root" . "name" "placement" "weight" -3 "backoffLimit" 20 "rules" $rules
+  "restartPolicy" "Never" "count" 1 "steps" $steps) }}
 {{- end }}
 {{- end }}

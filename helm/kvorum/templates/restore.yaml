@@ -48,11 +48,7 @@ spec:
       {{- toYaml $pod.spec | nindent 6 }}
       restartPolicy: Never
       {{- with .Values.restore.initContainers }}
-      initContainers:
-        {{- range . }}
-        {{- $mounts := append (.volumeMounts | default list) (dict "name" "backup" "mountPath" "/backup") }}
-        - {{ merge (dict "volumeMounts" $mounts) . | toJson }}
-        {{- end }}
+      initContainers: {{ include "kvorum.withBackupMount" . }}
       {{- end }}
       containers:
         - name: restore
@@ -65,9 +61,7 @@ spec:
             {{- if ne (include "kvorum.shards" .) "1" }}
             - --shard={{ .Shard | default 0 }}
             {{- end }}
-          {{- with .Values.resources }}
-          resources: {{ toJson . }}
-          {{- end }}
+          resources: {{ include "kvorum.overAllPods" (list . "resources" .Values.resources) }}
           volumeMounts:
             - {name: backup, mountPath: /backup}
             - {name: data, mountPath: /data}
@@ -84,9 +78,11 @@ spec:
 {{- $namespace := .Release.Namespace }}
 {{- $job := lookup "batch/v1" "Job" $namespace (print $full "-restore") }}
 {{- if and $job (not (dig "status" "succeeded" 0 $job)) (not (lookup "apps/v1" "StatefulSet" $namespace $full)) }}
-{{- $release := printf "--namespace %s --selector app.kubernetes.io/instance=%s" $namespace .Release.Name }}
-{{- /* The claim of the backups has no component, and must stay. */}}
-{{- $delete := printf "kubectl delete job %s && kubectl delete pvc %s,app.kubernetes.io/component" $release $release }}
+{{- $delete := printf "kubectl delete --namespace %s --ignore-not-found" $namespace }}
+{{- range $id := include "kvorum.shards" . | int | until }}
+{{- $shard := include "kvorum.inShard" (list $ $id "kvorum.shardName") }}
+{{- $delete = printf "%s job/%s-restore pvc/data-%s-0" $delete $shard $shard }}
+{{- end }}
 {{- if .Release.IsUpgrade }}{{ $delete = printf "helm uninstall %s --namespace %s && %s" .Release.Name $namespace $delete }}{{ end }}
 {{- fail (printf "restore.enabled: an earlier restore did not finish; if you do not need its volumes, run `%s` and install again" $delete) }}
 {{- end }}

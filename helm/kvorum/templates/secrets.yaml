@@ -68,7 +68,7 @@ type: servicebinding.io/redis
 stringData:
   type: redis
   provider: kvorum
-  host: {{ include "kvorum.fullname" . }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+  host: {{ include "kvorum.host" . }}
   port: {{ .Values.service.ports.resp | quote }}
   uri: {{ include "kvorum.redisUrl" . }}
 {{- end }}

@@ -1,106 +1,56 @@
+{{- /* The nodes of an older image follow no files, so these jobs apply the values `store.*`. */}}
 {{- include "kvorum.object" (list . "keepKeysJob") }}
 {{ include "kvorum.object" (list . "settingsJob") }}
 
-{{/* Not empty if jobs apply the values `store.*`. */}}
-{{- define "kvorum.appliesSettings" -}}
-{{- if and .Values.settingsJob.enabled (include "kvorum.isRunning" .) (not (include "kvorum.mayRestore" .)) }}true{{ end -}}
+{{/* Not empty if they run. A restored cluster keeps the limits of its backup until the first upgrade. */}}
+{{- define "kvorum.hasSettingsJob" -}}
+{{- if and (include "kvorum.hasOldImage" .) .Values.settingsJob.enabled (include "kvorum.isRunning" .) (not (include "kvorum.mayRestore" .)) }}true{{ end -}}
 {{- end }}
 
-{{/* The steps that set the limits and the policy of each shard, as JSON. Takes the root and further variables. */}}
+{{/* One step `cluster settings` for each shard, as JSON. Takes the root and further fields of the steps, such as `args`. */}}
 {{- define "kvorum.limitSteps" -}}
-{{- $env := index . 1 }}
-{{- with $root := first . }}
-{{- $args := list "cluster" "settings" (print "--max-bytes=" (include "kvorum.bytes" .Values.store.maxBytes)) }}
-{{- $args = concat $args (list (print "--max-keys=" (int64 .Values.store.maxKeys)) (print "--eviction=" (include "kvorum.eviction" .))) }}
-{{- with .Values.store.maxValueBytes }}
-{{- $args = append $args (print "--max-value-bytes=" (include "kvorum.bytes" .)) }}
+{{- $root := first . }}
+{{- $more := last . }}
+{{- $args := list "cluster" "settings" }}
+{{- range $name, $value := include "kvorum.limits" $root | fromYaml }}
+{{- $args = append $args (printf "--%s=%s" (kebabcase $name) (kindIs "string" $value | ternary $value (int64 $value) | toString)) }}
 {{- end }}
 {{- $steps := list }}
-{{- range $id := include "kvorum.shards" . | int | until }}
-{{- $name := eq $id 0 | ternary "settings" (print "settings-" $id) }}
-{{- $steps = append $steps (dict "name" $name "url" (include "kvorum.inShard" (list $root $id "kvorum.shardUrl")) "args" $args "env" $env) }}
+{{- range $id := include "kvorum.shards" $root | int | until }}
+{{- $step := dict "name" (eq $id 0 | ternary "settings" (print "settings-" $id)) "args" (concat $args ($more.args | default list)) }}
+{{- $steps = append $steps (merge $step $more (dict "url" (include "kvorum.inShard" (list $root $id "kvorum.shardUrl")))) }}
 {{- end }}
 {{- toJson $steps }}
-{{- end }}
 {{- end }}
 
 {{/*
 An install may find the volumes of an earlier release with other values. This job then fails before the settings job can cost
 keys. It stays, and so marks the next `helm upgrade --install` as another attempt. Without a cluster every rendering is an install,
-so there is no such job. An older image ignores the variable.
+so there is no such job.
 */}}
 {{- define "kvorum.keepKeysJob" }}
-{{- $name := print (include "kvorum.fullname" .) "-keep-keys-of-volumes" }}
-{{- if and (include "kvorum.appliesSettings" .) (include "kvorum.hasCluster" .) }}
-{{- if or .Release.IsInstall (lookup "batch/v1" "Job" .Release.Namespace $name) }}
-{{- $pod := include "kvorum.jobPod" (list . "settings") | fromYaml }}
+{{- if and (include "kvorum.hasSettingsJob" .) (include "kvorum.hasCluster" .) }}
+{{- if or .Release.IsInstall (lookup "batch/v1" "Job" .Release.Namespace (print (include "kvorum.fullname" .) "-keep-keys-of-volumes")) }}
 {{- $keep := dict "name" "KVORUM_KEEP_KEYS" "value" (not .Values.settingsJob.allowEviction | toString) }}
-apiVersion: batch/v1
-kind: Job
-metadata:
-  name: {{ $name }}
-  labels: {app.kubernetes.io/component: settings}
-  annotations:
-    kubernetes.io/description: If this job fails, set the values `store.*` of the earlier release, or settingsJob.allowEviction
-    helm.sh/hook: post-install,post-upgrade
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
-    helm.sh/hook-output-log-policy: hook-failed
-spec:
-  backoffLimit: 20
-  activeDeadlineSeconds: 600
-  podFailurePolicy:
-    rules:
-      - action: FailJob
-        onExitCodes: {operator: In, values: [3]}
-  template:
-    metadata: {{ toJson $pod.metadata }}
-    spec:
-      {{- toYaml $pod.spec | nindent 6 }}
-      restartPolicy: Never
-      {{- include "kvorum.adminSteps" (dict "root" . "steps" (include "kvorum.limitSteps" (list . (list $keep)) | fromJsonArray)) | nindent 6 }}
+{{- include "kvorum.hookJob" (dict "root" . "name" "keep-keys-of-volumes" "component" "settings" "hook" "post-install,post-upgrade"
+  "weight" 0 "backoffLimit" 20 "deadline" 600 "restartPolicy" "Never"
+  "description" "If this job fails, set the values `store.*` of the earlier release, or settingsJob.allowEviction"
+  "rules" (list (dict "action" "FailJob" "onExitCodes" (dict "operator" "In" "values" (list 3))))
+  "steps" (include "kvorum.limitSteps" (list . (dict "env" (list $keep))) | fromJsonArray)) }}
 {{- end }}
 {{- end }}
 {{- end }}
 
-{{/*
-The limits of the store are a part of its replicated state. The configuration only gives them to a new cluster, so this job
-sets them in a running one, shard by shard. A cluster that begins with a backup has those of the backup until the first upgrade:
-smaller ones would make it evict restored keys.
-
-A job is immutable. Helm deletes the previous one, but `helm template | kubectl apply` does not: there the name has a checksum,
-and a finished job expires.
-*/}}
 {{- define "kvorum.settingsJob" }}
-{{- if include "kvorum.appliesSettings" . }}
-{{- $pod := include "kvorum.jobPod" (list . "settings") | fromYaml }}
-{{- $offline := not (include "kvorum.hasCluster" .) }}
-{{- $steps := include "kvorum.limitSteps" (list . list) | fromJsonArray }}
-{{- /* These settings cover all shards. An older image has this command, but no flag of `cluster settings` for them. */}}
+{{- if include "kvorum.hasSettingsJob" . }}
+{{- $steps := include "kvorum.limitSteps" (list . dict) | fromJsonArray }}
+{{- /* These settings cover all shards, and `cluster settings` has no flag for them. */}}
 {{- range $name, $value := dict "redeliver-pops" .Values.store.redeliverPops "announce-cluster" .Values.store.announceCluster }}
 {{- with include "kvorum.yesOrNo" $value }}
 {{- $steps = append $steps (dict "name" $name "url" (first $steps).url "args" (list "command" "config" "set" $name .)) }}
 {{- end }}
 {{- end }}
-apiVersion: batch/v1
-kind: Job
-metadata:
-  name: {{ include "kvorum.fullname" . }}-settings{{ if $offline }}-{{ list .Chart .Values | toJson | sha256sum | trunc 8 }}{{ end }}
-  labels: {app.kubernetes.io/component: settings}
-  annotations:
-    helm.sh/hook: post-install,post-upgrade,post-rollback
-    helm.sh/hook-weight: "1"
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
-spec:
-  backoffLimit: 20
-  activeDeadlineSeconds: 600
-  {{- if $offline }}
-  ttlSecondsAfterFinished: 60
-  {{- end }}
-  template:
-    metadata: {{ toJson $pod.metadata }}
-    spec:
-      {{- toYaml $pod.spec | nindent 6 }}
-      restartPolicy: OnFailure
-      {{- include "kvorum.adminSteps" (dict "root" . "steps" $steps) | nindent 6 }}
+{{- include "kvorum.hookJob" (dict "root" . "name" "settings" "component" "settings" "weight" 1 "backoffLimit" 20 "deadline" 600
+  "restartPolicy" "OnFailure" "steps" $steps) }}
 {{- end }}
 {{- end }}

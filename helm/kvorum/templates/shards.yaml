@@ -25,12 +25,11 @@
 {{- end }}
 
 {{/*
-The spec of a job that adds the shards below `count`, and then runs `steps`. A new shard gets the lowest free id, so adding them
+A `kvorum.hookJob` that adds the shards below `count`, and then runs `steps`. A new shard gets the lowest free id, so adding them
 in order makes each id equal to the number in the shard's name. Adding a shard twice changes nothing.
 */}}
-{{- define "kvorum.reshardingSpec" }}
+{{- define "kvorum.reshardingJob" }}
 {{- $root := .root }}
-{{- $pod := include "kvorum.jobPod" (list $root "resharding") | fromYaml }}
 {{- $deadline := include "kvorum.reshardingDeadline" $root }}
 {{- $steps := list }}
 {{- range $id := until .count | rest }}
@@ -42,14 +41,9 @@ in order makes each id equal to the number in the shard's name. Adding a shard t
 {{- if and .moves (ne $rate "0") }}{{ $_ := set . "args" (append .args (print "--rate=" $rate)) }}{{ end }}
 {{- $steps = append $steps . }}
 {{- end }}
-{{- range $steps }}{{ $_ := set . "url" (include "kvorum.nodeUrls" $root) }}{{ end -}}
-activeDeadlineSeconds: {{ $deadline }}
-template:
-  metadata: {{ toJson $pod.metadata }}
-  spec:
-    {{- toYaml $pod.spec | nindent 4 }}
-    restartPolicy: {{ .restartPolicy }}
-    {{- include "kvorum.adminSteps" (dict "root" $root "steps" $steps "ttl" (print $deadline "s")) | nindent 4 }}
+{{- range $steps }}{{ $_ := set . "url" (include "kvorum.nodeUrls" $root) }}{{ end }}
+{{- $_ := set (set (set (set . "steps" $steps) "component" "resharding") "deadline" $deadline) "ttl" (print $deadline "s") }}
+{{- include "kvorum.hookJob" . }}
 {{- end }}
 
 {{/*
@@ -64,54 +58,28 @@ a job of its own because Helm prints no logs of init containers. The wait is a v
 {{- if and (gt $shards 1) $isDue (include "kvorum.isInstalled" .) (include "kvorum.isRunning" .) }}
 {{- $args := list "shard" "add" (include "kvorum.inShard" (list . (sub $shards 1) "kvorum.firstPeer")) "--dry-run" }}
 {{- $wait := dict "name" "KVORUM_WAIT" "value" (print (include "kvorum.reshardingDeadline" .) "s") }}
-{{- $steps := list (dict "name" "check" "args" $args "env" (list $wait)) }}
-apiVersion: batch/v1
-kind: Job
-metadata:
-  name: {{ $name }}
-  labels: {app.kubernetes.io/component: resharding}
-  annotations:
-    helm.sh/hook: post-upgrade
-    helm.sh/hook-weight: "-2"
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
-    helm.sh/hook-output-log-policy: hook-failed
-spec:
-  backoffLimit: 3
-  podFailurePolicy:
-    rules:
-      - action: FailJob
-        onExitCodes: {containerName: check, operator: In, values: [5]}
-  {{- include "kvorum.reshardingSpec" (dict "root" . "count" 1 "steps" $steps "restartPolicy" "Never") | nindent 2 }}
+{{- include "kvorum.reshardingJob" (dict "root" . "name" "shard-check" "hook" "post-upgrade" "weight" -2 "backoffLimit" 3
+  "rules" (list (dict "action" "FailJob" "onExitCodes" (dict "containerName" "check" "operator" "In" "values" (list 5))))
+  "restartPolicy" "Never" "count" 1 "steps" (list (dict "name" "check" "args" $args "env" (list $wait)))) }}
 {{- end }}
+{{- end }}
+
+{{/* Not empty if the job that adds shards also moves keys to them. */}}
+{{- define "kvorum.rebalances" -}}
+{{- if and (ne (include "kvorum.shards" .) "1") (.Values.resharding | default dict | dig "rebalance" true) }}true{{ end -}}
 {{- end }}
 
 {{/*
 Adds and rebalances. It runs before the settings job, because a smaller limit would evict keys that are about to move. Restored
-shards are left to the operator: nobody can log in before shard 0 is readmitted. It is named like the settings job.
+shards are left to the operator: nobody can log in before shard 0 is readmitted.
 */}}
 {{- define "kvorum.shardsJob" }}
 {{- $shards := include "kvorum.shards" . | int }}
 {{- if and (gt $shards 1) (include "kvorum.isRunning" .) (not (include "kvorum.skipsResharding" .)) }}
-{{- $offline := not (include "kvorum.hasCluster" .) }}
 {{- $steps := list }}
-{{- if .Values.resharding | default dict | dig "rebalance" true }}
-{{- $steps = list (dict "name" "rebalance" "moves" true "args" (list "shard" "rebalance")) }}
-{{- end }}
-apiVersion: batch/v1
-kind: Job
-metadata:
-  name: {{ include "kvorum.fullname" . }}-shards{{ if $offline }}-{{ list .Chart .Values | toJson | sha256sum | trunc 8 }}{{ end }}
-  labels: {app.kubernetes.io/component: resharding}
-  annotations:
-    helm.sh/hook: post-install,post-upgrade,post-rollback
-    helm.sh/hook-weight: "-1"
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
-spec:
-  backoffLimit: 20
-  {{- if $offline }}
-  ttlSecondsAfterFinished: 60
-  {{- end }}
-  {{- include "kvorum.reshardingSpec" (dict "root" . "count" $shards "steps" $steps "restartPolicy" "OnFailure") | nindent 2 }}
+{{- if include "kvorum.rebalances" . }}{{ $steps = list (dict "name" "rebalance" "moves" true "args" (list "shard" "rebalance")) }}{{ end }}
+{{- include "kvorum.reshardingJob" (dict "root" . "name" "shards" "weight" -1 "backoffLimit" 20 "restartPolicy" "OnFailure"
+  "count" $shards "steps" $steps) }}
 {{- end }}
 {{- end }}
 
@@ -127,18 +95,8 @@ them, and removing an unknown shard is an error: so the job adds all shards firs
 {{- range $id := untilStep $shards $installed 1 | reverse }}
 {{- $steps = append $steps (dict "name" (print "remove-" $id) "moves" true "args" (list "shard" "remove" (toString $id) "--yes")) }}
 {{- end }}
-apiVersion: batch/v1
-kind: Job
-metadata:
-  name: {{ include "kvorum.fullname" . }}-drain
-  labels: {app.kubernetes.io/component: resharding}
-  annotations:
-    helm.sh/hook: pre-upgrade
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
-    helm.sh/hook-output-log-policy: hook-failed
-spec:
-  backoffLimit: 2
-  {{- include "kvorum.reshardingSpec" (dict "root" . "count" $installed "steps" $steps "restartPolicy" "Never") | nindent 2 }}
+{{- include "kvorum.reshardingJob" (dict "root" . "name" "drain" "hook" "pre-upgrade" "weight" 0 "backoffLimit" 2
+  "restartPolicy" "Never" "count" $installed "steps" $steps) }}
 {{- end }}
 {{- end }}
 

@@ -78,12 +78,14 @@ them out. With --reuse-values an older release lacks all values of `undo`.
 {{- with $context.fsGroup }}{{ $_ := set $context "supplementalGroups" (append ($context.supplementalGroups | default list) .) }}{{ end -}}
 {{- $_ := set $pod.spec "securityContext" (omit $context "fsGroup" "fsGroupChangePolicy") -}}
 {{- /* Only one machine will do, so the requests are small. If it runs out of memory, this pod ends before the node. */ -}}
-{{- $resources := merge (dict "requests" (dict "cpu" "10m" "memory" "64Mi")) (pick ($root.Values.resources | default dict) "limits") -}}
+{{- $resources := dict "requests" (dict "cpu" "10m" "memory" "64Mi") -}}
+{{- $own := ($root.Values.undo).resources | default (pick ($root.Values.resources | default dict) "limits") -}}
+{{- $own = include "kvorum.overAllPods" (list $root "resources" $own) | fromJson -}}
 apiVersion: v1
 kind: Pod
 metadata: {{ toJson $pod.metadata }}
 spec:
-  {{- toYaml $pod.spec | nindent 2 }}
+  {{- omit $pod.spec "affinity" | toYaml | nindent 2 }}
   serviceAccountName: {{ include "kvorum.serviceAccount" $root }}
   restartPolicy: Never
   # Releases the volume if the command could not delete the pod.
@@ -99,7 +101,7 @@ spec:
       args: [maintenance]
       env:
         {{- include "kvorum.undoCommandVariable" $root | nindent 8 }}
-      resources: {{ ($root.Values.undo).resources | default $resources | toJson }}
+      resources: {{ ($root.Values.undo).resources | empty | ternary $resources dict | merge $own | toJson }}
       volumeMounts:
         - {name: data, mountPath: /data, readOnly: true}
   volumes:

@@ -1,0 +1,30 @@
+# Kvorum under Argo CD. Set your own repository and image, and create the two Secrets first: see src/docs/kubernetes_gitops.md.
+apiVersion: argoproj.io/v1alpha1
+kind: Application
+metadata:
+  name: kvorum
+  namespace: argocd
+spec:
+  project: default
+  source:
+    repoURL: https://git.example.com/platform/kvorum.git
+    targetRevision: v0.6.0
+    path: helm/kvorum
+    helm:
+      releaseName: kvorum
+      valuesObject:
+        image:
+          repository: registry.example.com/kvorum
+        clusterSecret:
+          existingSecret: kvorum-cluster-secret
+        auth:
+          existingSecret: kvorum-admin-password
+        store:
+          maxBytes: 512MiB
+  destination:
+    server: https://kubernetes.default.svc
+    namespace: kvorum
+  syncPolicy:
+    automated:
+      prune: true
+      selfHeal: true

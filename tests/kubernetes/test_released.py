@@ -1,0 +1,70 @@
+"""The upgrade from the last released chart and image, and the way back. KVORUM_RELEASED names its commit."""
+
+import os
+import subprocess
+
+import pytest
+
+from cluster import CHART, Applied, Load, Release, Step, eventually, recycle_volumes
+from tenant import logs_in
+
+pytestmark = pytest.mark.skipif(not os.environ.get("KVORUM_RELEASED"), reason="KVORUM_RELEASED names no commit")
+
+OLD_IMAGE = {"tag": "0.5.0"}
+SECRETS = {"auth": {"password": "from-the-values"}, "clusterSecret": {"value": "the secret of the cluster"}}
+
+
+@pytest.fixture(scope="module")
+def old_chart(tmp_path_factory):
+    directory = tmp_path_factory.mktemp("released")
+    script = f"git archive {os.environ['KVORUM_RELEASED']} helm/kvorum | tar -x -C {directory}"
+    subprocess.run(["bash", "-o", "pipefail", "-c", script], cwd=CHART.parent.parent, check=True)
+    return str(directory / "helm/kvorum")
+
+
+def set_password(release, password):
+    command = ["user", "passwd", "admin", "--password-file=/dev/stdin", "--data-dir=/data"]
+    release.kubectl("exec", "-i", release.pod(0), "--", "kvorum", *command, text=password)
+
+
+@pytest.mark.parametrize("tool", [pytest.param(Release, marks=pytest.mark.short), Applied])
+def test_an_upgrade_and_its_rollback(tool, old_chart, namespace):
+    """Goal: no request fails, each step has its limit, and a password that was set by hand survives."""
+    release = tool(old_chart, namespace)
+    release.install(image=OLD_IMAGE, **SECRETS)
+    load = Load(release)
+    old_values = release.values
+
+    def upgrade():
+        release.chart = str(CHART)
+        release.upgrade(image={"tag": "test"}, store={"maxBytes": "300MiB"})
+        release.await_whole(3)
+        assert release.settings()["max_bytes"] == 300 << 20
+
+    eventually("the job", lambda: "Running" not in release.kubectl("get", "jobs"))
+    set_password(release, "set-by-hand")
+    with Step(load, "upgrade"):
+        upgrade()
+    assert logs_in(release, "set-by-hand")
+    # The job of the older chart logs in.
+    set_password(release, "from-the-values")
+    with Step(load, "roll back"):
+        if tool is Release:
+            release.rollback()
+        else:
+            release.kubectl("delete", "jobs", "--all")
+            release.chart, release.values = old_chart, old_values
+            release.upgrade()
+        release.await_whole(3)
+        release.await_settings(max_bytes=512 << 20)
+    with Step(load, "upgrade again"):
+        upgrade()
+    with Step(load, "the new chart with the old image"):
+        release.upgrade(image=OLD_IMAGE, store={"maxBytes": "200MiB"})
+        release.await_whole(3)
+        release.await_settings(max_bytes=200 << 20)
+    load.assert_nothing_lost()
+    release.uninstall()
+    release.kubectl("delete", "pod,pvc,job", "--all")
+    release.kubectl("delete", "configmap", "load")
+    recycle_volumes()
