@@ -49,6 +49,10 @@ def strand_the_first_pod(release):
     recycle_volumes()
 
 
+def is_replaced(pod):
+    return "changed" in pod["metadata"]["annotations"] and is_ready(pod)
+
+
 def test_a_namespace_with_a_quota(release):
     """Goal: the install runs only nodes, and one value satisfies the quota for all further pods."""
     secrets = ["--from-literal=password=the-first-password", "--from-literal=secret=the-secret-of-the-cluster"]
@@ -88,9 +92,9 @@ def test_a_rollout_beside_a_pending_replacement(release, load, step):
         time.sleep(70)
         assert before.items() <= release.uids().items()
         release.lose_volume(0)
-        release.kubectl("rollout", "status", f"statefulset/{release.name}", patience_s=300)
+        # A StatefulSet that has adopted its pods reports no rollout.
+        eventually("three new pods", lambda: sum(map(is_replaced, release.pods().values())) == 3)
         release.await_whole(3)
-    assert all(pod["metadata"]["annotations"]["changed"] for pod in release.pods().values())
     load.assert_nothing_lost()
 
 

@@ -188,6 +188,8 @@ def test_two_shards_from_a_bucket(manual, release, bucket):
     manual.shell("\n".join(commands_of(notes.split("Wait for the nodes")[0])))
     bucket.assert_restored()
     assert bucket.back_up() == line
+    # The backup has the limit of the test before this one.
+    manual.shell("helm upgrade kvorum helm/kvorum --reuse-values")
     release.test()
     lose_everything(manual, release)
 

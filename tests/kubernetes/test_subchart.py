@@ -193,7 +193,7 @@ def test_a_long_release_name(shop):
     deploy(long)
     assert send(long, "SET key value") == "True"
     long.uninstall()
-    eventually("the application is gone", lambda: not shop.kubectl("get", "pods", "-o", "name"))
+    eventually("the application is gone", lambda: shop.kubectl("get", "pods", "-o", "name") == "pod/bucket")
 
 
 def test_without_cluster_access(shop, nodes):

@@ -17,7 +17,7 @@ use crate::boxed::spawn_blocking;
 use crate::config::{Config, SettingsFile};
 use crate::disk::Real;
 use crate::kubernetes::{ApiServer, Pod};
-use crate::model::{Assignment, Principal, SETTINGS, Storage};
+use crate::model::{Assignment, Principal, SETTINGS, Storage, sha1_hex};
 use crate::raft::Node;
 use crate::service::Kv;
 use crate::text;
@@ -75,7 +75,7 @@ impl FollowedSettings {
         } else if self.is_applied {
             return Ok(());
         }
-        let checksum = format!("{:08x}", crc32c::crc32c(&contents));
+        let checksum = sha1_hex(&contents);
         let file = SettingsFile::parse(&self.path, &contents);
         self.contents = Some(contents);
         self.is_applied = false;
