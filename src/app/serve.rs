@@ -127,6 +127,7 @@ async fn run(loaded: Loaded, reread: Reread, setup: &Setup, raft: Handle) -> Res
     let _pid_file = write_pid_file(setup);
     // Before the gate opens, so that the first request can be traced.
     let exporter = export(config, &gate, node)?;
+    gate.show_deployment(&setup.extras.deployment);
     tasks.spawn("memory", MemorySampler::start(&gate, node, setup).run(tasks.stopped()));
     let user = kv.door().must_log_in.then_some(setup.extras.admin_name.as_str());
     gate.open(kv);

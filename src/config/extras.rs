@@ -12,6 +12,7 @@ use crate::bucket::{Location, Retention};
 use crate::net::ProxyProtocol;
 use crate::service::BackupSchedule;
 use crate::sizing::MIN_CONTAINER_BYTES;
+use crate::telemetry::Deployment;
 use crate::{http, raft, resp};
 
 /// Further settings, by layer.
@@ -27,6 +28,7 @@ pub(crate) struct Extras {
     pub(crate) follows_admin_password: bool,
     pub(crate) users_dir: Option<PathBuf>,
     pub(crate) settings_file: Option<PathBuf>,
+    pub(crate) deployment: Deployment,
     pub(crate) backup: Option<BackupSchedule>,
     /// The memory limit of the container, for a process that cannot see it.
     pub(crate) memory_bytes: Option<u64>,
@@ -53,6 +55,10 @@ impl Extras {
             follows_admin_password: raw.auth.follow_admin_password,
             users_dir: path(&raw.auth.users_dir),
             settings_file: path(&raw.cluster.settings_file),
+            deployment: Deployment {
+                name: raw.telemetry.deployment.clone(),
+                machine: raw.telemetry.machine.clone(),
+            },
             backup: schedule_of(&raw.backup)?,
             memory_bytes: memory_of(raw.runtime.memory_bytes.0)?,
             resp: resp::Extras {

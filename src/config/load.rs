@@ -8,7 +8,8 @@ use config::{Config as Layers, ConfigError, File, FileFormat, Source, Value, Val
 
 use super::error::Error;
 use super::extras::Extras;
-use super::keys::{KEYS, Key, nearest};
+use super::keys::{KEYS, Key};
+use super::nearest::nearest;
 use super::origin::Origin;
 use super::raw::Raw;
 use super::settings::Config;
@@ -268,6 +269,8 @@ fn setting_of(variable: &str) -> Option<(&str, &str)> {
         "KVORUM_REDELIVER_PREFIXES" => return Some(("store", "redeliver_prefixes")),
         "KVORUM_ANNOUNCE_CLUSTER" => return Some(("store", "announce_cluster")),
         "KVORUM_SENTINEL_MASTER" => return Some(("resp", "sentinel_master")),
+        "KVORUM_DEPLOYMENT" => return Some(("telemetry", "deployment")),
+        "KVORUM_MACHINE" => return Some(("telemetry", "machine")),
         "KVORUM_UNDO_WINDOW_S" => return Some(("snapshot", "undo_window_s")),
         "KVORUM_UNDO_MAX_BYTES" => return Some(("snapshot", "undo_max_bytes")),
         "KVORUM_BACKUP_URL"

@@ -16,6 +16,7 @@ mod extras;
 mod keys;
 mod load;
 mod memory;
+mod nearest;
 mod open_files;
 mod origin;
 mod raw;

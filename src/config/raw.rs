@@ -263,6 +263,8 @@ pub(super) struct Log {
 pub(super) struct Telemetry {
     pub(super) traces: String,
     pub(super) metrics: String,
+    pub(super) deployment: String,
+    pub(super) machine: String,
 }
 
 #[derive(Debug, Deserialize)]

@@ -14,11 +14,11 @@ use super::health::Health;
 use super::operations::{Operation, Operations};
 use super::reflection::{Reflection, Version};
 use super::response::failed;
+use super::span;
 use crate::boxed::boxed;
 use crate::service::{Bodies, Code, Consistency, Gate, Traffic};
-use crate::telemetry::trace;
 
-/// The names of commands in metrics and traces, in the order of [`Operation`]. They are those of HTTP.
+/// The names of commands in metrics, in the order of [`Operation`]. They are those of HTTP.
 const COMMANDS: [&str; 9] = ["get", "set", "delete", "incr", "expire", "batch", "scan", "watch", "other"];
 
 /// The place of all calls that do not involve keys.
@@ -88,20 +88,18 @@ impl Endpoint for Grpc {
         let begun = Instant::now();
         let method = Method::of(request.uri().path());
         let command = if let Method::Kv(operation) = method { operation as usize } else { OTHER };
-        let span = trace::request(COMMANDS[command], || trace::Parent {
-            traceparent: request.header("traceparent"),
-            tracestate: request.header("tracestate"),
-        });
+        let span = span::begin(&request, !matches!(method, Method::Unknown));
         let result = match &span {
             None => self.serve(method, request, begun).await,
             Some(span) => boxed(span.cover(self.serve(method, request, begun))).await,
         };
         let failure = result.as_ref().err().and_then(Failure::counted);
         self.traffic.count(command, failure, begun.elapsed());
-        if let (Some(mut span), Some(code)) = (span, failure) {
-            span.fail(code.name());
+        let response = result.unwrap_or_else(|failure| failed(failure, method.is_write()));
+        if let Some(span) = span {
+            span::end(span, &response);
         }
-        Ok(result.unwrap_or_else(|failure| failed(failure, method.is_write())))
+        Ok(response)
     }
 }
 

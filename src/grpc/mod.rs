@@ -29,6 +29,7 @@ mod replies;
 mod requests;
 mod response;
 #[rustfmt::skip]
+mod span;
 mod stats;
 
 pub(crate) use endpoint::{Config, Grpc};

@@ -72,7 +72,7 @@ pub use execute::{Draft, Edit, Edited, Held};
 pub(crate) use gate::{Bodies, Chunk, ClusterPoint, ClusterStats, StatsScope, TooSlow};
 pub use gate::{Gate, ReadExpiry};
 pub(crate) use keys::{CollectionEntry, Content, Search};
-pub(crate) use keys::{DeletePrefix, PrefixDeleted};
+pub(crate) use keys::{DeletePrefix, PrefixDeleted, Traced};
 pub use keys::{Step, StepDone, Tally};
 pub use kv::{Kv, MoveStep, Reshard};
 pub use logins::AccountsConfig;

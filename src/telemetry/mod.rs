@@ -9,12 +9,15 @@
 //! Invariants: telemetry never holds a key or a value of the store (`Key` does not print its bytes). Nothing
 //! is logged for each request at level info. No request waits for telemetry.
 
+mod deployment;
 mod logs;
 mod losses;
 pub mod metrics;
+pub(crate) mod network;
 pub mod otlp;
 pub mod trace;
 
+pub(crate) use deployment::Deployment;
 pub(crate) use logs::start_in;
 pub use logs::{Config, Format, set_level, start};
 pub use losses::{Signal, dropped};

@@ -4,7 +4,7 @@
 //! check.
 //!
 //! ```text
-//! front-end: request() --> Span --cover--> [ everything that the request does: current() ]
+//! front-end: Sampled --> Span --cover--> [ everything that the request does: current() ]
 //! other tasks, other nodes: Span::child(name, context)
 //! ```
 //!
@@ -117,19 +117,46 @@ impl Extractor for Parent<'_> {
 
 /// Begins the span of a request, if it is traced. `parent` is called only if requests are traced at all.
 pub fn request<'a>(name: &'static str, parent: impl FnOnce() -> Parent<'a>) -> Option<Span> {
-    let sampler = &EXPORT.get()?.sampler;
-    let headers = parent();
-    let extract = |_| TraceContextPropagator::new().extract_with_context(&Default::default(), &headers);
-    let parent = headers.traceparent.map(extract).filter(TraceContextExt::has_active_span);
-    let trace = match &parent {
-        Some(parent) => parent.span().span_context().trace_id(),
-        None => RandomIdGenerator::default().new_trace_id(),
-    };
-    let decision = sampler.should_sample(parent.as_ref(), trace, name, &SpanKind::Server, &[], &[]).decision;
-    if decision != SamplingDecision::RecordAndSample {
-        return None;
+    Sampled::request(parent)?.begin(name)
+}
+
+/// The decision to trace some work. It comes before the name, which other work then need not build.
+pub(crate) struct Sampled {
+    kind: &'static str,
+    parent: opentelemetry::Context,
+}
+
+impl Sampled {
+    /// Asks the sampler about a request. `parent` is called only if requests are traced at all.
+    pub(crate) fn request<'a>(parent: impl FnOnce() -> Parent<'a>) -> Option<Sampled> {
+        let sampler = &EXPORT.get()?.sampler;
+        let headers = parent();
+        let extract = |_| TraceContextPropagator::new().extract_with_context(&Default::default(), &headers);
+        let parent = headers.traceparent.map(extract).filter(TraceContextExt::has_active_span);
+        let trace = match &parent {
+            Some(parent) => parent.span().span_context().trace_id(),
+            None => RandomIdGenerator::default().new_trace_id(),
+        };
+        // No sampler of the specification reads the name.
+        let decision =
+            sampler.should_sample(parent.as_ref(), trace, "", &SpanKind::Server, &[], &[]).decision;
+        (decision == SamplingDecision::RecordAndSample)
+            .then(|| Sampled { kind: "server", parent: parent.unwrap_or_default() })
     }
-    Span::begin(name, "server", parent.unwrap_or_default())
+
+    /// A part of a traced request.
+    pub(crate) fn child(parent: Context) -> Option<Sampled> {
+        EXPORT.get()?;
+        let parent = opentelemetry::Context::new().with_remote_span_context(parent.named());
+        Some(Sampled { kind: "internal", parent })
+    }
+
+    /// `None` if the process has no subscriber with the [`layer`].
+    pub(crate) fn begin(self, name: &str) -> Option<Span> {
+        let span = tracing::error_span!(target: TARGET, parent: None, "span", otel.name = name, otel.kind = self.kind);
+        span.set_parent(self.parent).ok()?;
+        Some(Span(Box::new(span)))
+    }
 }
 
 /// A part of the work for a traced request. It ends when this is dropped.
@@ -144,19 +171,9 @@ impl Span {
 
     /// As [`Span::child`], for work that other requests share.
     pub fn linked(name: &'static str, parent: Context, others: &[Context]) -> Option<Span> {
-        EXPORT.get()?;
-        let parent = opentelemetry::Context::new().with_remote_span_context(parent.named());
-        let span = Span::begin(name, "internal", parent)?;
+        let span = Sampled::child(parent)?.begin(name)?;
         others.iter().for_each(|other| span.0.add_link(other.named()));
         Some(span)
-    }
-
-    /// `None` if the process has no subscriber with the [`layer`].
-    fn begin(name: &'static str, kind: &'static str, parent: opentelemetry::Context) -> Option<Span> {
-        let span =
-            tracing::error_span!(target: TARGET, parent: None, "span", otel.name = name, otel.kind = kind);
-        span.set_parent(parent).ok()?;
-        Some(Span(Box::new(span)))
     }
 
     /// The context that names this span for other tasks and nodes.

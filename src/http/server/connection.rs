@@ -14,6 +14,7 @@ use tokio::time::Instant;
 use crate::http::codec::Refusal;
 use crate::net::{Stopping, Stream, Watch};
 use crate::service::Error;
+use crate::telemetry::network;
 
 /// Most bytes of an unwanted body that are read and dropped, so that its sender can read the answer. A socket that is
 /// closed with unread bytes in it is reset, and the answer is lost.
@@ -29,11 +30,13 @@ pub(super) struct Connection<S: Stream> {
     linger_bytes: usize,
     /// Tells whether the node stops: then the connection does not linger.
     stopping: Stopping,
+    /// Whether its bytes count as traffic of clients.
+    is_counted: bool,
 }
 
 impl<S: Stream> Connection<S> {
-    pub(super) fn new(stream: S, watch: Arc<Watch>, stopping: Stopping) -> Connection<S> {
-        Connection { stream, watch, instead: Vec::new(), linger_bytes: LINGER_BYTES, stopping }
+    pub(super) fn new(stream: S, watch: Arc<Watch>, stopping: Stopping, is_counted: bool) -> Connection<S> {
+        Connection { stream, watch, instead: Vec::new(), linger_bytes: LINGER_BYTES, stopping, is_counted }
     }
 
     /// Whether the client has closed the connection while the node stalled. hyper would notice that only after the last
@@ -45,6 +48,9 @@ impl<S: Stream> Connection<S> {
     /// Reports the result of a write to the watch.
     fn written(&self, result: Poll<io::Result<usize>>) -> Poll<io::Result<usize>> {
         self.watch.sent(result.is_ready());
+        if let (Poll::Ready(Ok(length)), true) = (&result, self.is_counted) {
+            network::HTTP.send(*length);
+        }
         result
     }
 
@@ -91,6 +97,9 @@ impl<S: Stream> AsyncRead for Connection<S> {
     ) -> Poll<io::Result<()>> {
         let before = buffer.filled().len();
         let result = Pin::new(&mut self.stream).poll_read(context, buffer);
+        if self.is_counted {
+            network::HTTP.receive(buffer.filled().len() - before);
+        }
         match buffer.filled().get(before..) {
             Some([_, ..]) if self.is_abandoned() => {
                 return Poll::Ready(Err(io::ErrorKind::ConnectionAborted.into()));

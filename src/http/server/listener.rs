@@ -269,7 +269,12 @@ impl<E: Endpoint<Output = Response> + 'static> Protocol for Http<E> {
         let mut builder = auto::Builder::new(TokioExecutor::new());
         builder.http1().max_buf_size(MAX_HEAD_BYTES).header_read_timeout(None);
         builder.http2().max_concurrent_streams(MAX_STREAMS).max_header_list_size(MAX_HEAD_BYTES as u32);
-        let io = TokioIo::new(Connection::new(stream, Arc::clone(&watch), stopping.clone()));
+        let io = TokioIo::new(Connection::new(
+            stream,
+            Arc::clone(&watch),
+            stopping.clone(),
+            self.traffic.is_some(),
+        ));
         let mut connection = pin!(builder.serve_connection(io, service));
         tokio::select! {
             // An error of a connection concerns only its client, who sees it.

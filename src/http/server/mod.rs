@@ -22,6 +22,7 @@ mod response_body;
 mod router;
 mod routes;
 mod site_policy;
+mod span;
 
 pub use admin_socket::AdminSocket;
 pub use hosts::Hosts;

@@ -16,8 +16,9 @@ use super::hosts::Hosts;
 use super::identification::{caller, identify};
 use super::origins::{Origins, expose, preflight};
 use super::proxy::{Proxies, client_address, forwarded, relocate};
-use super::routes::{GET, OTHER, Operation, Routes, SET, command_name, commands};
+use super::routes::{GET, OTHER, Operation, Routes, SET, commands};
 use super::site_policy::SitePolicy;
+use super::span;
 use crate::boxed::boxed;
 use crate::http::api::{self, Api, api};
 use crate::http::codec::{Bodies, Coding, Form, Incoming, JSON, KEYS, Refusal, is_secure, key, set_session};
@@ -28,7 +29,6 @@ use crate::model::{Expiry, Principal};
 use crate::service::{
     Consistency, Error, Gate, Identity, Origin, Precondition, Put, Requester, SessionChange, Traffic,
 };
-use crate::telemetry::trace;
 
 /// The path of the OpenAPI document.
 const DOCUMENT: &str = "/openapi.json";
@@ -336,7 +336,7 @@ impl Endpoint for Router {
         let base_path = forwarded(&request).base_path.clone();
         let origin = self.origins.allowed(&request);
         let asked = self.asked(&request);
-        let span = trace::request(command_name(asked.command), || parent(&request));
+        let span = span::begin(&request, &self.routes);
         // Only a request that has a session, or may begin one, can change a cookie.
         let may_set = !asked.is_plain || request.headers().contains_key(header::COOKIE);
         let is_secure = may_set
@@ -354,12 +354,12 @@ impl Endpoint for Router {
         let waited = answer.as_ref().ok().and_then(|response| response.extensions().get::<Waited>());
         let took = begun.elapsed().saturating_sub(waited.map_or(Duration::ZERO, |waited| waited.0));
         self.traffic.count(asked.command, failure, took);
-        if let (Some(mut span), Some(code)) = (span, failure) {
-            span.fail(code.name());
-        }
         let mut response = answer.unwrap_or_else(|refusal| refusal.response(write));
         if let Some(shown) = shown {
             shown.mark(&mut response);
+        }
+        if let Some(span) = span {
+            span::end(span, &response, failure);
         }
         let change = response.extensions_mut().remove::<SessionChange>().or(change);
         let headers = response.headers_mut();
@@ -383,12 +383,6 @@ impl Endpoint for Router {
 /// Whether a path has the same response for everybody, so that its callers are not identified.
 fn is_public(path: &str) -> bool {
     [DOCUMENT, PAGE, "/healthz", "/readyz"].contains(&path) || path.starts_with(PAGE_FILES)
-}
-
-/// The client's trace that the request belongs to.
-fn parent(request: &Request) -> trace::Parent<'_> {
-    let header = |name| request.headers().get(name).and_then(|value| value.to_str().ok());
-    trace::Parent { traceparent: header("traceparent"), tracestate: header("tracestate") }
 }
 
 /// Whether this is a read or a write of a key without any options.

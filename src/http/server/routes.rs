@@ -40,9 +40,9 @@ pub(super) fn commands() -> [&'static str; COMMANDS.len()] {
     COMMANDS.map(|(name, _)| name)
 }
 
-/// The name of a command.
-pub(super) fn command_name(command: usize) -> &'static str {
-    COMMANDS.get(command).map_or("other", |(name, _)| name)
+/// The name of a command; `None` for [`OTHER`].
+pub(super) fn command_name(command: usize) -> Option<&'static str> {
+    COMMANDS[..OTHER].get(command).map(|(name, _)| *name)
 }
 
 /// The paths of an API.
@@ -56,6 +56,8 @@ struct Route {
 /// An operation.
 pub(super) struct Operation {
     method: Method,
+    /// Its path as the OpenAPI document has it, such as `/v1/kv/{key}`.
+    pub(super) route: String,
     /// Its place among the commands.
     pub(super) command: usize,
     /// The names of its query parameters.
@@ -72,7 +74,11 @@ impl Routes {
             paths
                 .map(|path| Route {
                     segments: path.path.split('/').map(str::to_owned).collect(),
-                    operations: path.operations.iter().map(Operation::of).collect(),
+                    operations: path
+                        .operations
+                        .iter()
+                        .map(|known| Operation::of(&path.path, known))
+                        .collect(),
                 })
                 .collect(),
         )
@@ -105,7 +111,7 @@ impl Routes {
 }
 
 impl Operation {
-    fn of(known: &MetaOperation) -> Operation {
+    fn of(route: &str, known: &MetaOperation) -> Operation {
         let names = |place: MetaParamIn| {
             let params = known.params.iter().filter(move |param| param.in_type == place);
             params.map(|param| param.name.clone())
@@ -113,6 +119,7 @@ impl Operation {
         let id = known.operation_id.unwrap_or_default();
         Operation {
             method: known.method.clone(),
+            route: route.to_owned(),
             command: COMMANDS.iter().position(|(_, ids)| ids.contains(&id)).unwrap_or(OTHER),
             query: names(MetaParamIn::Query).collect(),
             headers: names(MetaParamIn::Header).map(|name| name.to_ascii_lowercase()).collect(),

@@ -1,9 +1,11 @@
 //! The figures that a node reports: its state, its store, and its metrics.
 
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 use openraft::async_runtime::WatchReceiver;
 
+use super::group::Group;
 use super::handle::Node;
 use crate::model::{Answer, Database, Key, Level, NodeId, Parameter, Policy, Principal, Query};
 use crate::raft::cluster::matched;
@@ -186,6 +188,20 @@ impl Node {
             last_backup: host.backup_slots.last_finished(),
             certificate_expires_at: host.tls.as_ref().map(|tls| tls.expires_at()),
         }
+    }
+
+    /// The memory limit of the container, if it has one.
+    pub(crate) fn container_bytes(&self) -> Option<u64> {
+        self.group.sizer.sizing().container_bytes
+    }
+
+    /// The round trip to each member that responds. Only the leader knows them.
+    pub(crate) fn round_trips(&self) -> Vec<(NodeId, Duration)> {
+        let Group { batcher, leader, members, .. } = &*self.group;
+        let membership = leader.membership();
+        let present =
+            membership.nodes().filter(|(id, _)| batcher.term().is_some() && members.is_present(**id));
+        present.filter_map(|(id, _)| Some((NodeId(*id), leader.roster.round_trip(*id)?))).collect()
     }
 
     /// Figures that only a leader has; `None` if this node does not lead.

@@ -8,7 +8,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::pin::Pin;
 use std::sync::Arc;
-use std::task::{Context, Poll};
+use std::task::{Context, Poll, ready};
 
 use futures_util::future::BoxFuture;
 use futures_util::stream::BoxStream;
@@ -16,6 +16,8 @@ use futures_util::{StreamExt, stream};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::{Duration, sleep};
+
+use crate::telemetry::network;
 
 /// Delay after a failed accept. Without free file descriptors the next one would fail at once.
 const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(100);
@@ -57,7 +59,10 @@ impl AsyncRead for Connection {
         context: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.0).poll_read(context, buffer)
+        let before = buffer.filled().len();
+        let result = Pin::new(&mut self.0).poll_read(context, buffer);
+        network::PEER.receive(buffer.filled().len() - before);
+        result
     }
 }
 
@@ -67,7 +72,9 @@ impl AsyncWrite for Connection {
         context: &mut Context<'_>,
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.0).poll_write(context, bytes)
+        let length = ready!(Pin::new(&mut self.0).poll_write(context, bytes))?;
+        network::PEER.send(length);
+        Poll::Ready(Ok(length))
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {

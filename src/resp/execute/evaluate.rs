@@ -2,14 +2,13 @@
 
 use std::pin::pin;
 
-use futures_util::future::Either;
 use tokio::time::Instant;
 
 use crate::commands::{Call, Protocol, Terms};
 use crate::resp::control::note_denials;
 use crate::resp::session::{self, Session};
-use crate::service::{Consistency, Error, Executed, failure};
-use crate::telemetry::trace::{self, Parent};
+use crate::service::{Consistency, Error, Executed, Traced};
+use crate::telemetry::trace::{Parent, Sampled};
 
 /// Replies that are shorter need no memory set aside for the next ones.
 const SMALL_REPLY_BYTES: usize = 8 << 10;
@@ -83,7 +82,10 @@ pub(super) async fn execute(
     let executed = {
         // Pinned, so that tracing does not move this large future.
         let work = pin!(kv.keys.execute(&session.requester, operation, calls, terms, consistency));
-        traced(operation, work).await
+        // Redis clients cannot ask for a trace.
+        Traced { calls, is_atomic, database: session.database }
+            .cover(Sampled::request(Parent::default), work)
+            .await
     };
     note_denials(session, calls, is_atomic, &executed);
     let done = executed.as_ref().map_or(calls.len(), Executed::len);
@@ -99,19 +101,4 @@ pub(super) async fn execute(
     let guess = if bytes < SMALL_REPLY_BYTES { 0 } else { MAX_GUESS_BYTES.min(2 * bytes) };
     session.reply_bytes = guess.max(replies.wanted_bytes);
     Ok(executed)
-}
-
-/// Traces the work for a client, if the sampler picks it. Redis clients cannot ask for a trace.
-fn traced<T>(
-    name: &'static str,
-    work: impl Future<Output = Result<T, Error>>,
-) -> impl Future<Output = Result<T, Error>> {
-    let Some(mut span) = trace::request(name, Parent::default) else { return Either::Left(work) };
-    Either::Right(Box::pin(async move {
-        let done = span.cover(work).await;
-        if let Some(code) = done.as_ref().err().and_then(failure) {
-            span.fail(code.name());
-        }
-        done
-    }))
 }

@@ -4,7 +4,6 @@ use std::future::poll_fn;
 use std::io::{self, IoSlice};
 use std::pin::Pin;
 use std::sync::Arc;
-use std::sync::atomic::Ordering::Relaxed;
 use std::task::{Context, Poll, ready};
 
 use futures_util::FutureExt;
@@ -63,7 +62,7 @@ impl Outlet<'_> {
 
     async fn send_written(&mut self, session: &Session, output: &Output) -> io::Result<()> {
         self.count(output)?;
-        session.shared.figures.sent_bytes.fetch_add(output.len() as u64, Relaxed);
+        session.shared.figures.send(output.len());
         self.write(output, !session.is_stranger()).await
     }
 

@@ -10,7 +10,6 @@ use std::future::poll_fn;
 use std::io;
 use std::pin::pin;
 use std::sync::Arc;
-use std::sync::atomic::Ordering::Relaxed;
 use std::task::{Context, Poll};
 
 use futures_util::StreamExt;
@@ -298,7 +297,7 @@ impl<S: Stream> Connection<S> {
                 break result;
             }
             let requests = parser.take(&mut input.buffer, std::mem::take(used));
-            session.shared.figures.received_bytes.fetch_add((before - input.buffer.len()) as u64, Relaxed);
+            session.shared.figures.receive(before - input.buffer.len());
             input.last_request_bytes = if requests.ends.len() == 1 { requests.bytes.len() } else { 0 };
             boxed(execute(session, &requests, output, &mut Outlet { stream, watch, input })).await?;
             *used = requests.recycled();

@@ -14,6 +14,7 @@ use super::pace::Pace;
 use crate::commands::{Failure, ScriptCall, Spec, all, named};
 use crate::service::{Code, Gate, Kv, Stats, Traffic};
 use crate::telemetry::metrics::Distribution;
+use crate::telemetry::network;
 
 /// Limits of the error codes that are counted by themselves. Scripts can return any code; further ones count as `ERR`.
 const MAX_ERROR_CODES: usize = 128;
@@ -106,6 +107,16 @@ impl Figures {
             started: now,
             traffic,
         }
+    }
+
+    pub(crate) fn receive(&self, bytes: usize) {
+        self.received_bytes.fetch_add(bytes as u64, Relaxed);
+        network::RESP.receive(bytes);
+    }
+
+    pub(crate) fn send(&self, bytes: usize) {
+        self.sent_bytes.fetch_add(bytes as u64, Relaxed);
+        network::RESP.send(bytes);
     }
 
     /// The counts of a command.

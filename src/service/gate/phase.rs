@@ -20,9 +20,10 @@ use crate::service::kv::Kv;
 use crate::service::memory::MemoryBudget;
 use crate::service::stats::Traffic;
 use crate::telemetry::metrics::{
-    BUILD, CERTIFICATE_EXPIRY, CLIENT_MEMORY, CLIENT_MEMORY_WAITING, Sheet, TELEMETRY_DROPPED, UPTIME,
+    BUILD, CERTIFICATE_EXPIRY, CLIENT_MEMORY, CLIENT_MEMORY_WAITING, DEPLOYMENT, Sheet, TELEMETRY_DROPPED,
+    UPTIME,
 };
-use crate::telemetry::{Signal, dropped};
+use crate::telemetry::{Deployment, Signal, dropped, network};
 
 const NOT_READY: Error = Error::Unavailable("the node is not ready to serve");
 
@@ -49,6 +50,7 @@ pub struct Gate {
     pub(super) traffic: Mutex<Vec<Arc<Traffic>>>,
     certificates: Mutex<Vec<(&'static str, ReadExpiry)>>,
     info: OnceLock<InfoSource>,
+    deployment: OnceLock<Deployment>,
     since: Instant,
 }
 
@@ -80,6 +82,7 @@ impl Gate {
             traffic: Mutex::default(),
             certificates: Mutex::default(),
             info: OnceLock::new(),
+            deployment: OnceLock::new(),
             since: Instant::now(),
         }
     }
@@ -96,6 +99,11 @@ impl Gate {
         self.certificates.lock().push((listener, read));
     }
 
+    /// Begins to show where the node runs.
+    pub(crate) fn show_deployment(&self, deployment: &Deployment) {
+        self.deployment.get_or_init(|| deployment.clone());
+    }
+
     /// Everything that the node counts and measures. Asks the file system, so it may block.
     pub fn metrics(&self) -> Sheet {
         let mut sheet = Sheet::new();
@@ -103,6 +111,10 @@ impl Gate {
             kv.write_figures(&mut sheet);
         }
         self.traffic.lock().iter().for_each(|traffic| traffic.write(&mut sheet));
+        network::write(&mut sheet);
+        if let Some(Deployment { name, machine }) = self.deployment.get() {
+            sheet.count(&DEPLOYMENT, &[name, machine], 1);
+        }
         for signal in Signal::ALL {
             sheet.count(&TELEMETRY_DROPPED, &[signal.name()], dropped(signal));
         }

@@ -1,7 +1,10 @@
 //! Redis commands: those of a connection, and single ones for the other front-ends.
 
+use std::pin::pin;
+
 use bytes::Bytes;
 
+use super::span::Traced;
 use super::strings::Keys;
 use crate::boxed::boxed;
 use crate::commands::{Call, Crossing, Protocol, Replies, Requests, Terms, Token, Tokens, renames};
@@ -10,6 +13,7 @@ use crate::raft::Consistency;
 use crate::service::context::{Context, Requester};
 use crate::service::error::Error;
 use crate::service::execute::{Executed, Job, call, check};
+use crate::telemetry::trace::{self, Sampled};
 
 impl Keys {
     /// Runs one data command that does not block, and returns its reply in RESP3. `consistency` applies if it only reads.
@@ -90,7 +94,9 @@ impl Keys {
             ..Terms::default()
         };
         let operation = calls.last().map_or("", |call| call.spec.name);
-        Ok(self.execute(caller, operation, &calls, terms, consistency).await?.into_replies())
+        let traced = Traced { calls: &calls, is_atomic: terms.is_atomic, database };
+        let work = pin!(self.execute(caller, operation, &calls, terms, consistency));
+        Ok(traced.cover(trace::current().and_then(Sampled::child), work).await?.into_replies())
     }
 
     /// Runs commands on keys, which all come from one buffer. Replies to at least one command of a pipeline; the caller

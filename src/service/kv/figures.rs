@@ -4,22 +4,23 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use super::parts::Kv;
-use crate::model::{Class, Policy, Timestamp};
+use crate::model::{Class, Database, Policy, Timestamp};
 use crate::raft::{Figures, LeaderFigures, Status, StoreStatus};
 use crate::service::backup::Standing;
 use crate::service::logins::Logins;
 use crate::telemetry::metrics::{
     BACKUP_INTERVAL, BACKUP_LAST_SUCCESS, BACKUP_REJECTED, BLOCKED_CLIENTS, CERTIFICATE_EXPIRY, CLASS_BYTES,
-    CLASS_EVICTIONS, CLASS_KEYS, CLOCK_OFFSET, CROSS_SLOT_REQUESTS, DISK_FREE, DISK_SIZE, EVICTION_POLICY,
-    EVICTIONS, EXPIRATIONS, FORWARDED, HISTORY_DROPPED, HITS, KEYS, LEVEL, LOGINS, MISSES, NODE, PUSHES,
-    RAFT_APPLIED_INDEX, RAFT_BARRIER_ROUNDS, RAFT_COMMIT_INDEX, RAFT_ELECTIONS, RAFT_HAS_LEADER,
-    RAFT_IS_LEADER, RAFT_LEADER_CHANGES, RAFT_MISMATCHES, RAFT_PEER_LAG, RAFT_PROPOSALS_PENDING,
-    RAFT_REFUSED_PEERS, RAFT_TERM, RAFT_VOTERS, RAFT_VOTERS_REACHABLE, READY, SCRIPTS, SCRIPTS_STOPPED,
-    SETTINGS_UNAPPLIED, SHARD_DETACHED, SHARD_ID, SHARD_MOVE_FAILED, SHARD_MOVE_REMAINING,
-    SHARD_MOVES_PENDING, SHARD_REQUESTS, SHARD_SERVED_DURATION, SHARD_SLOTS, SHARD_UP, SHARDS,
-    SLOW_SUBSCRIBERS, SNAPSHOT_DURATION, STORE_BYTES, STORE_HELD, STORE_LIMIT_BYTES, STORE_LIMIT_KEYS,
-    SUBSCRIBERS, Sheet, TRACKING_CLIENTS, WAL_APPENDED, WAL_BATCH_ENTRIES, WAL_BYTES, WAL_FSYNC_DURATION,
-    WAL_POISONED, WAL_SEGMENTS, WAL_TORN_ENDS, WAL_TRUNCATIONS, WATCH_BUFFER, WATCHERS,
+    CLASS_EVICTIONS, CLASS_KEYS, CLOCK_OFFSET, CONTAINER_MEMORY_LIMIT, CROSS_SLOT_REQUESTS, DATABASE_KEYS,
+    DISK_FREE, DISK_SIZE, EVICTION_POLICY, EVICTIONS, EXPIRATIONS, FORWARDED, HISTORY_DROPPED, HITS, KEYS,
+    LEVEL, LOGINS, MISSES, NODE, PUSHES, RAFT_APPLIED_INDEX, RAFT_BARRIER_ROUNDS, RAFT_COMMIT_INDEX,
+    RAFT_ELECTIONS, RAFT_HAS_LEADER, RAFT_IS_LEADER, RAFT_IS_VOTER, RAFT_LEADER_CHANGES, RAFT_MISMATCHES,
+    RAFT_PEER_LAG, RAFT_PEER_ROUND_TRIP, RAFT_PROPOSALS_PENDING, RAFT_REFUSED_PEERS, RAFT_TERM, RAFT_VOTERS,
+    RAFT_VOTERS_REACHABLE, READY, SCRIPTS, SCRIPTS_STOPPED, SETTINGS_UNAPPLIED, SHARD_DETACHED, SHARD_ID,
+    SHARD_MOVE_FAILED, SHARD_MOVE_REMAINING, SHARD_MOVES_PENDING, SHARD_REQUESTS, SHARD_SERVED_DURATION,
+    SHARD_SLOTS, SHARD_UP, SHARDS, SLOW_SUBSCRIBERS, SNAPSHOT_DURATION, STORE_BYTES, STORE_HELD,
+    STORE_LIMIT_BYTES, STORE_LIMIT_KEYS, SUBSCRIBERS, Sheet, TRACKING_CLIENTS, WAL_APPENDED,
+    WAL_BATCH_ENTRIES, WAL_BYTES, WAL_FSYNC_DURATION, WAL_POISONED, WAL_SEGMENTS, WAL_TORN_ENDS,
+    WAL_TRUNCATIONS, WATCH_BUFFER, WATCHERS,
 };
 
 /// Microseconds and milliseconds in a second.
@@ -40,6 +41,13 @@ impl Kv {
         self.write_redis_clients(sheet);
         self.write_shards(sheet);
         self.write_classes(sheet);
+        self.write_databases(sheet);
+        for (peer, round_trip) in self.node.round_trips() {
+            sheet.add(&RAFT_PEER_ROUND_TRIP, &[&peer.0.to_string()], round_trip.as_secs_f64());
+        }
+        if let Some(bytes) = self.node.container_bytes() {
+            sheet.count(&CONTAINER_MEMORY_LIMIT, &[], bytes);
+        }
         sheet.count(&WATCHERS, &[], self.watches.watchers.count());
         sheet.count(&STORE_HELD, &[], self.node.held_bytes().unwrap_or(0));
         sheet.count(&SETTINGS_UNAPPLIED, &[], self.node.has_unapplied().into());
@@ -103,6 +111,16 @@ impl Kv {
         }
     }
 
+    fn write_databases(&self, sheet: &mut Sheet) {
+        let databases = self.node.databases();
+        if databases.iter().all(|(database, ..)| *database != Database::DEFAULT) {
+            sheet.count(&DATABASE_KEYS, &["0"], 0);
+        }
+        for (database, keys, _) in databases {
+            sheet.count(&DATABASE_KEYS, &[&database.to_string()], keys);
+        }
+    }
+
     fn write_logins(&self, sheet: &mut Sheet) {
         let Logins { succeeded, failed, throttled, .. } = &*self.accounts.logins;
         for (outcome, count) in [("ok", succeeded), ("failed", failed), ("throttled", throttled)] {
@@ -150,6 +168,7 @@ fn write_place(sheet: &mut Sheet, status: &Status) {
     sheet.count(&READY, &[], u64::from(status.ready));
     sheet.count(&RAFT_TERM, &[], status.term);
     sheet.count(&RAFT_IS_LEADER, &[], u64::from(status.leader == Some(status.node)));
+    sheet.count(&RAFT_IS_VOTER, &[], u64::from(status.role != "learner"));
     sheet.count(&RAFT_HAS_LEADER, &[], u64::from(status.leader.is_some()));
     sheet.count(&RAFT_COMMIT_INDEX, &[], status.commit_index);
     sheet.count(&RAFT_APPLIED_INDEX, &[], status.applied_index);

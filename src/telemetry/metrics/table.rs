@@ -68,12 +68,18 @@ metrics! {
         "Open client connections.";
     TURNED_AWAY: Counter "kvorum_connections_turned_away_total" ["protocol"] Node
         "Connections rejected, or closed while idle, because of the connection limit.";
+    NETWORK_RECEIVED: Counter "kvorum_network_received_bytes_total" ["protocol"] Node
+        "Bytes received from clients (`http`, `resp`) and from other nodes (`peer`).";
+    NETWORK_SENT: Counter "kvorum_network_sent_bytes_total" ["protocol"] Node
+        "Bytes sent to clients and to other nodes.";
     HITS: Counter "kvorum_hits_total" [] Node
         "Value reads that found the key.";
     MISSES: Counter "kvorum_misses_total" [] Node
         "Value reads that did not find the key.";
     KEYS: Gauge "kvorum_keys" [] Cluster
         "Number of keys, including expired keys that are not yet removed.";
+    DATABASE_KEYS: Gauge "kvorum_database_keys" ["database"] Cluster
+        "Keys in each database. Of the empty databases, only 0 is reported.";
     STORE_BYTES: Gauge "kvorum_store_bytes" [] Cluster
         "Accounted bytes of all keys and values.";
     STORE_LIMIT_BYTES: Gauge "kvorum_store_limit_bytes" [] Cluster
@@ -112,6 +118,8 @@ metrics! {
         "1 if a WAL write failed, which stops the node.";
     STORE_HELD: Gauge "kvorum_store_held_bytes" [] Node
         "Size at which a full container or tmpfs holds the store below its limit; 0 if none does.";
+    CONTAINER_MEMORY_LIMIT: Gauge "kvorum_container_memory_limit_bytes" [] Node
+        "Memory limit of the container. Absent without a limit.";
     SETTINGS_UNAPPLIED: Gauge "kvorum_settings_unapplied" [] Node
         "1 while the node has not applied its settings file or the admin's password.";
     DISK_FREE: Gauge "kvorum_disk_free_bytes" [] Node
@@ -132,6 +140,8 @@ metrics! {
         "Current raft term of this node.";
     RAFT_IS_LEADER: Gauge "kvorum_raft_is_leader" [] Node
         "1 if this node is the leader.";
+    RAFT_IS_VOTER: Gauge "kvorum_raft_is_voter" [] Node
+        "1 if this node is a voter.";
     RAFT_HAS_LEADER: Gauge "kvorum_raft_has_leader" [] Node
         "1 if this node knows a leader that a majority follows.";
     RAFT_VOTERS: Gauge "kvorum_raft_voters" [] Node
@@ -140,6 +150,8 @@ metrics! {
         "Voters that respond to the leader, including the leader.";
     RAFT_PEER_LAG: Gauge "kvorum_raft_peer_lag_entries" ["peer"] Leader
         "Entries by which a member lags behind the leader. The peer label is its node id.";
+    RAFT_PEER_ROUND_TRIP: Gauge "kvorum_raft_peer_round_trip_seconds" ["peer"] Leader
+        "Round-trip time of the last heartbeat to a member. Absent while the member does not respond.";
     RAFT_COMMIT_INDEX: Gauge "kvorum_raft_commit_index" [] Node
         "Index of the last log entry that this node knows to be committed.";
     RAFT_APPLIED_INDEX: Gauge "kvorum_raft_applied_index" [] Node
@@ -214,6 +226,8 @@ metrics! {
         "Seconds since the process started.";
     NODE: Gauge "kvorum_node_info" ["name"] Node
         "Always 1, with the member name (its peer address) as a label.";
+    DEPLOYMENT: Gauge "kvorum_deployment_info" ["deployment" "machine"] Node
+        "Always 1, with the settings `telemetry.deployment` and `telemetry.machine` as labels.";
     BUILD: Gauge "kvorum_build_info" ["version"] Node
         "Always 1, with the program version as a label.";
 }

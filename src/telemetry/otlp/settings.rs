@@ -138,6 +138,9 @@ const METRICS: Names = Names {
     grpc: "/opentelemetry.proto.collector.metrics.v1.MetricsService/Export",
 };
 
+const NO_LOGS: &str =
+    "OTEL_LOGS_EXPORTER is ignored: set log.format to json, and let a collector read the container's log";
+
 impl Settings {
     /// Reads the variables. Empty ones count as missing.
     ///
@@ -153,6 +156,10 @@ impl Settings {
         if !variables.is_true("OTEL_SDK_DISABLED") {
             settings.traces = variables.target(&TRACES, traces);
             settings.metrics = variables.target(&METRICS, metrics);
+            let is_local = |exporter: &str| matches!(&*exporter.trim().to_lowercase(), "none" | "console");
+            if variables.text("OTEL_LOGS_EXPORTER").is_some_and(|list| !list.split(',').all(is_local)) {
+                variables.warn(NO_LOGS.to_owned());
+            }
         }
         if settings.is_on() {
             settings.resource = variables.resource();
@@ -401,11 +408,12 @@ mod tests {
             ("OTEL_TRACES_EXPORTER", "zipkin"),
             ("OTEL_METRIC_EXPORT_INTERVAL", "1s"),
             ("OTEL_SDK_DISABLED", "1"),
+            ("OTEL_LOGS_EXPORTER", "otlp"),
         ] {
             let settings = read(&[endpoint, (name, value)]).expect(name);
             let [warning] = settings.warnings.as_slice() else { panic!("{name}: {:?}", settings.warnings) };
             assert!(warning.starts_with(name) && !warning.contains("secret"), "{warning}");
-            let is_off = name.ends_with("_ENDPOINT") || name.ends_with("_EXPORTER");
+            let is_off = name.ends_with("_ENDPOINT") || name.ends_with("TRACES_EXPORTER");
             assert_eq!(settings.traces.is_none(), is_off, "{name}");
         }
     }

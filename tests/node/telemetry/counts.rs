@@ -141,7 +141,9 @@ fn a_command_counts_where_its_client_is() {
 #[test]
 fn the_listener_for_operators_has_metrics_from_the_start() {
     let directory = tempfile::tempdir().expect("a directory");
-    let mut node = Node::start_with(directory.path(), &[("ops.listen", "127.0.0.1:0")]);
+    let settings =
+        [("ops.listen", "127.0.0.1:0"), ("runtime.memory_bytes", "512MiB"), ("telemetry.machine", "m1")];
+    let mut node = Node::start_with(directory.path(), &settings);
     let ops =
         node.wait_for("ops listens")["address"].as_str().and_then(|at| at.parse().ok()).expect("an address");
     node.get("/v1/kv/absent");
@@ -149,12 +151,18 @@ fn the_listener_for_operators_has_metrics_from_the_start() {
     assert_eq!(response.status, 200);
     let scrape = Scrape::parse(str::from_utf8(&response.body).expect("text"));
     assert!(scrape.get("process_cpu_seconds_total", &[]) > 0.0);
+    assert_eq!(scrape.get("kvorum_container_memory_limit_bytes", &[]), f64::from(512 << 20));
+    assert_eq!(scrape.get("kvorum_deployment_info", &[("deployment", ""), ("machine", "m1")]), 1.0);
     for (name, kind) in scrape.types.iter().filter(|(name, _)| name.starts_with("kvorum_")) {
         let metric = METRICS.iter().find(|metric| metric.name == name).expect("it is in the table");
         assert_eq!(format!("{:?}", metric.kind).to_lowercase(), *kind, "{name}");
     }
     let event_needed = ["kvorum_backup_last_success_timestamp_seconds", "kvorum_raft_refused_peers_total"];
-    let not_here = ["kvorum_tls_certificate_expiry_timestamp_seconds", "kvorum_raft_peer_lag_entries"];
+    let not_here = [
+        "kvorum_tls_certificate_expiry_timestamp_seconds",
+        "kvorum_raft_peer_lag_entries",
+        "kvorum_raft_peer_round_trip_seconds",
+    ];
     for metric in
         METRICS.iter().filter(|metric| !event_needed.iter().chain(&not_here).any(|name| *name == metric.name))
     {
@@ -168,4 +176,31 @@ fn the_listener_for_operators_has_metrics_from_the_start() {
         );
     }
     Connection::open(ops).send("POST", "/metrics", &[], b"").problem(405, "method-not-allowed");
+}
+
+/// Goal: a value shows in the traffic of its client and of the leader's peers, and in the keys of its database.
+#[test]
+fn traffic_databases_and_round_trips() {
+    const VALUE_BYTES: usize = 500_000;
+    let cluster = Cluster::of(3, 3);
+    let nodes = cluster.start_all();
+    settled(&nodes[0], 3, 3);
+    let leader = &nodes[leader_of(&nodes)];
+    let bytes = |node, direction: &str, protocol| {
+        let name = format!("kvorum_network_{direction}_bytes_total");
+        Scrape::of(node).get(&name, &[("protocol", protocol)]) as usize / VALUE_BYTES
+    };
+    leader.put("/v1/kv/large?database=3", &vec![7; VALUE_BYTES]);
+    assert_eq!((bytes(leader, "received", "http"), bytes(leader, "sent", "http")), (1, 0));
+    assert_eq!(leader.get("/v1/kv/large?database=3").status, 200);
+    assert_eq!((bytes(leader, "sent", "http"), bytes(leader, "sent", "resp")), (1, 0));
+    eventually("both followers have it", || (bytes(leader, "sent", "peer") >= 2).then_some(()));
+    for follower in nodes.iter().filter(|node| node.address() != leader.address()) {
+        eventually("it has arrived", || (bytes(follower, "received", "peer") >= 1).then_some(()));
+        let peer = id(follower).to_string();
+        let round_trip = || Scrape::of(leader).sum("kvorum_raft_peer_round_trip_seconds", &[("peer", &peer)]);
+        assert!(eventually("a heartbeat", round_trip) > 0.0);
+    }
+    let keys = |database| Scrape::of(leader).sum("kvorum_database_keys", &[("database", database)]);
+    assert_eq!(["0", "1", "3"].map(keys), [Some(0.0), None, Some(1.0)]);
 }

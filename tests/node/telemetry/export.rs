@@ -14,8 +14,10 @@ use crate::harness::{Node, PROGRAM, eventually};
 
 const DROPPED: &str = "kvorum_telemetry_dropped_total";
 
+const PUT: &str = "PUT /v1/kv/{key}";
+
 /// Spans leave soon, so that tests need not wait.
-const SOON: (&str, &str) = ("OTEL_BSP_SCHEDULE_DELAY", "50");
+pub(super) const SOON: (&str, &str) = ("OTEL_BSP_SCHEDULE_DELAY", "50");
 
 /// A node that sends telemetry as the variables say.
 pub(super) fn node(directory: &tempfile::TempDir, variables: &[(&str, &str)]) -> Node {
@@ -67,7 +69,7 @@ fn a_request_is_one_trace_over_all_nodes() {
         (count(&spans, "apply") == 3
             && count(&spans, "fsync") == 3
             && count(&spans, "replicate") == 2
-            && count(&spans, "set") == 1
+            && count(&spans, PUT) == 1
             && count(&spans, "forward") == 1)
             .then_some(spans)
     });
@@ -76,7 +78,7 @@ fn a_request_is_one_trace_over_all_nodes() {
     assert_eq!(nodes_seen.len(), 3);
     let ids: BTreeSet<_> = spans.iter().map(|span| &span.id).collect();
     for span in &spans {
-        let is_first = span.name == "set" && span.parent == "00000000000000ff";
+        let is_first = span.name == PUT && span.parent == "00000000000000ff";
         assert!(is_first || ids.contains(&span.parent), "{span:?} has no parent in {spans:#?}");
     }
 
@@ -86,7 +88,7 @@ fn a_request_is_one_trace_over_all_nodes() {
         (100..164)
             .all(|trace| {
                 let spans = of(trace);
-                count(&spans, "set") == 1 && count(&spans, "apply") >= 1
+                count(&spans, PUT) == 1 && count(&spans, "apply") >= 1
             })
             .then_some(())
     });
@@ -125,7 +127,8 @@ fn commands_of_redis_clients_are_traced() {
             let traces: BTreeSet<_> = first.map(|span| &span.trace).collect();
             spans.iter().any(|span| span.name == part && traces.contains(&span.trace))
         };
-        (is_whole("set", "apply") && is_whole("get", "barrier") && is_whole("exec", "apply")).then_some(())
+        (is_whole("SET", "apply") && is_whole("GET", "barrier") && is_whole("MULTI SET", "apply"))
+            .then_some(())
     });
 }
 
@@ -139,7 +142,7 @@ fn traces_do_not_depend_on_the_level_of_the_logs() {
     let json = [("Content-Type", "application/json")];
     assert_eq!(node.send("PUT", "/v1/admin/log-level", &json, br#"{"level":"off"}"#).status, 200);
     assert_eq!(node.send("PUT", "/v1/kv/a", &[("traceparent", &traceparent(5))], b"v").status, 201);
-    eventually("the write is traced", || receiver.spans().into_iter().find(|span| span.name == "set"));
+    eventually("the write is traced", || receiver.spans().into_iter().find(|span| span.name == PUT));
 }
 
 /// Goal: metrics go to a receiver under the names that a scrape has, with the headers that the variables give; and logs of a traced

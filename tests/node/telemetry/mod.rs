@@ -1,5 +1,6 @@
 //! The telemetry that nodes give other programs: metrics are correct, and a page names each of them.
 
+mod conventions;
 mod counts;
 mod export;
 mod page;

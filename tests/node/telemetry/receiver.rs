@@ -13,6 +13,7 @@ use opentelemetry_proto::tonic::common::v1::KeyValue;
 use opentelemetry_proto::tonic::common::v1::any_value::Value;
 use opentelemetry_proto::tonic::metrics::v1::Metric;
 use opentelemetry_proto::tonic::metrics::v1::metric::Data;
+use opentelemetry_proto::tonic::trace::v1::status::StatusCode;
 use prost::Message;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
@@ -31,6 +32,9 @@ pub(crate) struct Seen {
     pub(crate) name: String,
     /// Traces that it is linked to.
     pub(crate) links: Vec<String>,
+    /// Sorted, each as `name=value`.
+    pub(crate) attributes: Vec<String>,
+    pub(crate) is_error: bool,
 }
 
 #[derive(Default)]
@@ -211,6 +215,8 @@ fn take(taken: &Mutex<Taken>, path: &str, headers: Vec<(String, String)>, messag
                 id: hex(&span.span_id),
                 parent: hex(&span.parent_span_id),
                 name: span.name,
+                attributes: listed(&span.attributes),
+                is_error: span.status.is_some_and(|status| status.code() == StatusCode::Error),
                 links: span.links.iter().map(|link| hex(&link.trace_id)).collect(),
             }));
         }
@@ -221,6 +227,17 @@ fn take(taken: &Mutex<Taken>, path: &str, headers: Vec<(String, String)>, messag
         taken.metrics = metrics.iter().map(|metric| metric.name.clone()).collect();
         taken.history.extend(metrics);
     }
+}
+
+fn listed(attributes: &[KeyValue]) -> Vec<String> {
+    let pair = |attribute: &KeyValue| match attribute.value.clone().and_then(|value| value.value) {
+        Some(Value::StringValue(text)) => format!("{}={text}", attribute.key),
+        Some(Value::IntValue(number)) => format!("{}={number}", attribute.key),
+        other => format!("{}={other:?}", attribute.key),
+    };
+    let mut pairs: Vec<_> = attributes.iter().map(pair).collect();
+    pairs.sort();
+    pairs
 }
 
 fn text(attributes: &[KeyValue], name: &str) -> String {
