@@ -31,9 +31,28 @@ x-check: &check
   start_period: 60s
   retries: 5
 
+# The same on both paths, so that the series of one end soon after a switch to the other. A pushed series has no end of
+# its own, so this also limits how long a dead node seems to run.
+x-lookback: &lookback --query.lookback-delta=25s
+
 services:
+  # KVORUM_METRICS selects `scrape` or `otlp`, for the nodes and for Prometheus alike.
+  metrics-by-scrape:
+    environment: &metrics
+      # KVORUM_METRICS_ENDPOINT names a receiver outside of this project.
+      OTEL_METRICS_EXPORTER: ${KVORUM_METRICS_ENDPOINT:+otlp,}none
+      OTEL_EXPORTER_OTLP_METRICS_ENDPOINT: ${KVORUM_METRICS_ENDPOINT:-}
+      OTEL_METRIC_EXPORT_INTERVAL: "5000"
+
+  metrics-by-otlp:
+    environment:
+      <<: *metrics
+      OTEL_METRICS_EXPORTER: otlp
+      OTEL_EXPORTER_OTLP_METRICS_ENDPOINT: ${KVORUM_METRICS_ENDPOINT:-http://kvorum-prometheus:9090/api/v1/otlp/v1/metrics}
+
   base-node: &base-node
     <<: *lasting
+    extends: {service: "metrics-by-${KVORUM_METRICS:-scrape}"}
     read_only: true
     # Longer than `shutdown.deadline_ms`.
     stop_grace_period: 30s
@@ -55,7 +74,7 @@ services:
       # Traces 1 % of requests, if the node has an endpoint.
       OTEL_TRACES_SAMPLER: parentbased_traceidratio
       OTEL_TRACES_SAMPLER_ARG: "0.01"
-      OTEL_METRICS_EXPORTER: none
+      KVORUM_DEPLOYMENT: ${COMPOSE_PROJECT_NAME:-}
       KVORUM_PEER__LISTEN: 0.0.0.0:7000
       KVORUM_UNDO_COMMAND: &undo-command ${KVORUM_COMPOSE_COMMAND:-docker compose} run --rm undo{shard}
       # The next three are first values. The rules and prefixes of an admin stay.
@@ -161,14 +180,25 @@ services:
       <<: *check
       test: [CMD, "true"]
 
+  prometheus-by-scrape:
+    command:
+      - &config --config.file=/etc/prometheus/prometheus.yaml
+      - &path --storage.tsdb.path=/prometheus
+      - &time --storage.tsdb.retention.time=15d
+      - &size --storage.tsdb.retention.size=2GB
+      - *lookback
+    volumes: ["./monitoring/scrape.yaml:/etc/prometheus/scrape-nodes.yaml:ro,z"]
+
+  # It scrapes no node, or every sum would double.
+  prometheus-by-otlp:
+    command: [*config, *path, *time, *size, *lookback, --web.enable-otlp-receiver]
+
   prometheus:
     <<: *beside
+    extends: {service: "prometheus-by-${KVORUM_METRICS:-scrape}"}
     image: prom/prometheus:v3.13.2${KVORUM_PROMETHEUS_DIGEST:-}
-    command:
-      - --config.file=/etc/prometheus/prometheus.yaml
-      - --storage.tsdb.path=/prometheus
-      - --storage.tsdb.retention.time=15d
-      - --storage.tsdb.retention.size=2GB
+    environment:
+      KVORUM_RUNBOOK_URL: ${KVORUM_RUNBOOK_URL:-src/docs/runbooks.md}
     read_only: true
     mem_limit: 512m
     ports: ["127.0.0.1:${KVORUM_PROMETHEUS_PORT-9090}:9090"]

@@ -54,8 +54,13 @@ jobs:
   bundle:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        metrics: [scrape, otlp]
     env:
       COMPOSE_PROFILES: monitoring,load
+      KVORUM_METRICS: ${{ matrix.metrics }}
     steps:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with:

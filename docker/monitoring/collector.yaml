@@ -1,6 +1,6 @@
 # OpenTelemetry collector of compose.yaml: takes the traces of the nodes and hands them to Tempo.
 #
-# It takes no metrics. Prometheus scrapes them, and a second way would double every sum.
+# It takes no metrics. Prometheus scrapes or receives them itself, and a second way would double every sum.
 
 receivers:
   otlp:

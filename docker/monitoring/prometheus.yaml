@@ -3,25 +3,16 @@
 global:
   scrape_interval: 5s
   evaluation_interval: 15s
+  # Every alert carries these labels to Alertmanager. Add your own here.
+  external_labels:
+    kvorum_runbooks: ${KVORUM_RUNBOOK_URL}
 
 rule_files: [/etc/prometheus/rules.yaml]
 
-scrape_configs:
-  - job_name: kvorum
-    # All nodes that run bear this name, so that a fourth and a fifth are found too.
-    dns_sd_configs:
-      - names: [kvorum]
-        type: A
-        port: 9100
-        refresh_interval: 5s
-      # The nodes of the profile `shards`.
-      - names: [shard1]
-        type: A
-        port: 9100
-        refresh_interval: 5s
-    # A container's address changes from one `up` to the next. Series named by it would exist twice for five minutes.
-    metric_relabel_configs:
-      - source_labels: [node]
-        regex: (.+)
-        target_label: instance
-        replacement: node-$1
+# scrape.yaml is mounted here, unless the nodes push their metrics.
+scrape_config_files: [/etc/prometheus/scrape-*.yaml]
+
+alerting:
+  # The annotation `runbook_url` has this label already.
+  alert_relabel_configs:
+    - {action: labeldrop, regex: kvorum_runbooks}

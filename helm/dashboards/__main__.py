@@ -18,6 +18,7 @@ import cache
 import node
 import overview
 import raft
+import shards
 
 FILES = pathlib.Path(__file__).parent.parent / "kvorum" / "files" / "dashboards"
 
@@ -39,7 +40,7 @@ def main():
     check = sys.argv[1:] == ["--check"]
     stale = []
     written = set()
-    for module in (overview, raft, cache, node):
+    for module in (overview, raft, cache, node, shards):
         dashboard = module.dashboard().build()
         path = FILES / f"{dashboard.uid}.json"
         written.add(path)

@@ -86,18 +86,29 @@ def dashboard():
             "Accounted bytes: keys, values and a constant per key.",
             {"in use": "max(kvorum_store_bytes{cluster})", "limit": "max(kvorum_store_limit_bytes{cluster}) > 0"},
             "bytes",
+            width=6,
         ),
         graph(
             "Keys",
             "Keys in the store, and the limit if there is one.",
             {"keys": "max(kvorum_keys{cluster})", "limit": "max(kvorum_store_limit_keys{cluster}) > 0"},
             "short",
+            width=6,
+        ),
+        graph(
+            "Keys by database",
+            "Keys in each database that has any.",
+            {"db{{database}}": "max by (database) (kvorum_database_keys{cluster})"},
+            "short",
+            width=6,
+            stack=True,
         ),
         graph(
             "Mean key size",
             "Accounted bytes per key.",
             {"bytes per key": "max(kvorum_store_bytes{cluster}) / (max(kvorum_keys{cluster}) > 0)"},
             "bytes",
+            width=6,
         ),
     ]
     removals = [
@@ -169,9 +180,9 @@ def dashboard():
             "Waiting clients",
             "Redis clients that wait in a blocking command, subscribe to channels, or track keys.",
             {
-                "blocked": "sum(kvorum_blocked_clients{cluster})",
-                "subscribed": "sum(kvorum_subscribers{cluster})",
-                "tracking": "sum(kvorum_tracking_clients{cluster})",
+                "blocked": "sum(max by (node) (kvorum_blocked_clients{cluster}))",
+                "subscribed": "sum(max by (node) (kvorum_subscribers{cluster}))",
+                "tracking": "sum(max by (node) (kvorum_tracking_clients{cluster}))",
             },
             "short",
         ),

@@ -1,7 +1,7 @@
 """One node, or several side by side: its process, its log and its disk."""
 
 from panels import board, distribution, graph, node_tile, tile
-from queries import BAD, GOOD, NOTICE, WARNING, State
+from queries import BAD, GOOD, NOTICE, WARNING, State, scraped
 
 NODE = "node {{node}}"
 CPU = "sum by (node) (rate(process_cpu_seconds_total{nodes}[$rate]))"
@@ -10,7 +10,7 @@ CPU = "sum by (node) (rate(process_cpu_seconds_total{nodes}[$rate]))"
 def dashboard():
     state = [
         node_tile("Uptime", "Time since the process started.", "kvorum_uptime_seconds{nodes}", "s", (NOTICE, (600, GOOD))),
-        node_tile("CPU", "CPU use of the process. 100 % is one core.", CPU, "percentunit"),
+        node_tile("CPU", "CPU use of the process. 100 % is one core.", scraped(CPU), "percentunit"),
         node_tile("Memory", "Resident memory of the process.", "process_resident_memory_bytes{nodes}", "bytes"),
         node_tile(
             "Disk free",
@@ -56,7 +56,11 @@ def dashboard():
         graph(
             "Memory",
             "Resident memory of the process. It exceeds the store size: the log, snapshots and connections also use memory.",
-            {NODE: "max by (node) (process_resident_memory_bytes{nodes})", "store": "max(kvorum_store_bytes{cluster})"},
+            {
+                NODE: "max by (node) (process_resident_memory_bytes{nodes})",
+                "store": "max(kvorum_store_bytes{cluster})",
+                "container limit": "min(kvorum_container_memory_limit_bytes{nodes})",
+            },
             "bytes",
         ),
         graph(

@@ -1,78 +1,18 @@
 """The first dashboard to open: is the cluster well, and what does it do?"""
 
 from panels import board, graph, node_text, roles, rows, slow_traces, text_tile, tile, timeline
-from queries import BAD, DOWN, GOOD, LEADERLESS, NO_METRICS, NOTICE, PLAIN, WARNING, State, or_down, scraped
-from grafana_foundation_sdk.builders.dashboard import DashboardLink
+from queries import BAD, DOWN, GOOD, LEADERLESS, NOTICE, WARNING, State, named, or_down, percentiles, traffic
 from grafana_foundation_sdk.models.dashboard import ValueMap, ValueMappingResult
 
 FAILED = 'outcome=~"internal|no-leader|out-of-disk|out-of-memory|overloaded|timeout-unknown-outcome|unavailable"'
 
 ALERTS = 'ALERTS{cluster, alertname=~"Kvorum.+", alertstate="%s"}'
 
+DISK_FREE = "min by (node) (kvorum_disk_free_bytes{cluster} / kvorum_disk_size_bytes{cluster})"
+
 READINESS = ((DOWN, "down", BAD), (0, "no", BAD), (1, "yes", GOOD))
 READY = [ValueMap(options={str(value): ValueMappingResult(text=text, color=color) for value, text, color in READINESS})]
 FIRES = [ValueMap(options={"1": ValueMappingResult(text="Firing", color=BAD)})]
-UP = [ValueMap(options={"0": ValueMappingResult(text="Down", color=BAD), "1": ValueMappingResult(text="Up", color=GOOD)})]
-
-TO_SHARD = "/d/kvorum-overview?${datasource:queryparam}&var-cluster=${__field.labels.kvorum_cluster}&${__url_time_range}"
-
-
-def shard_tile(title, description, metric, unit="none", limits=(PLAIN,)):
-    """A shard without a leader learns of no change, so it cannot vouch for a good figure."""
-    unless = LEADERLESS if GOOD in limits else (NO_METRICS,)
-    return tile(title, description, f"max({metric}{{cluster}})", unit, limits, unless, [State("no shards")])
-
-
-def percentiles(buckets):
-    return {
-        name: f"histogram_quantile({share}, sum by (le) (rate({buckets}{{cluster}}[$rate])))"
-        for name, share in (("p50", 0.5), ("p95", 0.95), ("p99", 0.99))
-    }
-
-
-def by_shard(title, description, aggregation, series, unit):
-    """A line for each shard in the namespace of the chosen cluster: no label is common to the shards of a cluster."""
-    expression = f"{aggregation} by (kvorum_cluster, shard) ({series} and on (namespace) kvorum_shard_id{{cluster}})"
-    panel = graph(title, f"{description} Click a line to open its shard.", {"shard {{shard}}": expression}, unit)
-    return panel.data_links([DashboardLink("Open this shard").url(TO_SHARD)])
-
-
-def shards():
-    """The row that shows all shards. Every other panel shows the chosen cluster, which is one shard."""
-    return [
-        shard_tile("Shard", "ID of the shard that the other rows show.", "kvorum_shard_id"),
-        shard_tile("Shards", "Number of shards.", "kvorum_shards"),
-        shard_tile("Detached", "1 if this shard waits to be readmitted.", "kvorum_shard_detached", limits=(GOOD, (1, BAD))),
-        shard_tile("Moves", "Running and planned moves of hash slots.", "kvorum_shard_moves_pending"),
-        shard_tile("Left to move", "Bytes that the moves still have to copy.", "kvorum_shard_move_remaining_bytes", "bytes"),
-        shard_tile(
-            "Plan failed", "1 if the last rebalance or drain ended early.", "kvorum_shard_move_failed", limits=(GOOD, (1, WARNING))
-        ),
-        by_shard("Keys by shard", "Keys in each shard.", "max", 'kvorum_keys{shard!=""}', "short"),
-        by_shard("Memory by shard", "Accounted bytes in each shard.", "max", 'kvorum_store_bytes{shard!=""}', "bytes"),
-        by_shard("Hash slots by shard", "Hash slots of each shard, out of 16,384.", "max", "kvorum_shard_slots", "none"),
-        timeline(
-            "Other shards",
-            "Whether a node of this shard reaches a leader in each other shard.",
-            "max by (peer_shard) (kvorum_shard_up{cluster})",
-            "shard {{peer_shard}}",
-            UP,
-            width=8,
-        ),
-        by_shard(
-            "Requests to other shards",
-            "Requests per second that each shard sends to others.",
-            "sum",
-            "rate(kvorum_shard_requests_total[$rate])",
-            "ops",
-        ),
-        graph(
-            "Cross-slot requests",
-            "Atomic requests per second with keys in several hash slots. They fail once there is a second shard.",
-            {"cross-slot": "sum(rate(kvorum_cross_slot_requests_total{cluster}[$rate]))"},
-            "ops",
-        ),
-    ]
 
 
 def dashboard():
@@ -155,18 +95,17 @@ def dashboard():
             stack=True,
         ),
         graph(
-            "Requests from other shards",
-            "Reads and writes per second that this shard serves for the clients of other shards. Pipelined commands may"
-            " share a request. Empty without shards.",
-            {"served": "sum(rate(kvorum_shard_served_duration_seconds_count{cluster}[$rate]))"},
-            "ops",
+            "Client traffic",
+            "Bytes per second from and to the clients of all nodes. gRPC counts as http.",
+            traffic('protocol!="peer"', "protocol", "{{protocol}}"),
+            "binBps",
             width=12,
         ),
         graph(
-            "Latency for other shards",
-            "Percentiles of the time to serve a request of another shard, without the network between the shards.",
-            percentiles("kvorum_shard_served_duration_seconds_bucket"),
-            "s",
+            "Clients",
+            "Open client connections of all nodes.",
+            {"{{protocol}}": "sum by (protocol) (max by (protocol, node) (kvorum_connections{cluster}))"},
+            "short",
             width=12,
         ),
     ]
@@ -177,11 +116,11 @@ def dashboard():
             "Click a node for its metrics.",
             [
                 ("Ready", or_down("max by (node) (kvorum_ready{cluster})"), READY),
-                ("Uptime", "max by (node) (kvorum_uptime_seconds{cluster})", "s"),
-                ("Commands", scraped("sum by (node) (rate(kvorum_commands_total{cluster}[1m]))"), "ops"),
-                ("CPU", scraped("sum by (node) (rate(process_cpu_seconds_total{cluster}[1m]))"), "percentunit"),
-                ("Memory", "max by (node) (process_resident_memory_bytes{cluster})", "bytes"),
-                ("Disk free", "min by (node) (kvorum_disk_free_bytes{cluster} / kvorum_disk_size_bytes{cluster})", "percentunit"),
+                ("Uptime", named("max by (node) (kvorum_uptime_seconds{cluster})"), "s"),
+                ("Commands", named("sum by (node) (rate(kvorum_commands_total{cluster}[1m]))"), "ops"),
+                ("CPU", named("sum by (node) (rate(process_cpu_seconds_total{cluster}[1m]))"), "percentunit"),
+                ("Memory", named("max by (node) (process_resident_memory_bytes{cluster})"), "bytes"),
+                ("Disk free", named(DISK_FREE), "percentunit"),
             ],
         ),
     ]
@@ -222,6 +161,5 @@ def dashboard():
             height=6,
         )
     ]
-    sections = [(None, health), ("Requests", requests), ("Nodes", nodes), ("Keys", keys)]
-    sections += [("Shards", shards()), ("Alerts", alerts)]
+    sections = [(None, health), ("Requests", requests), ("Nodes", nodes), ("Keys", keys), ("Alerts", alerts)]
     return board("kvorum-overview", "Overview", "Cluster health, traffic and alerts.", sections, nodes=False)

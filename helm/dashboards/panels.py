@@ -1,6 +1,6 @@
 """What all dashboards share: the look of their panels, their variables and their links.
 
-queries.py explains the expressions. A legend with `node {{node}}` or `node {{peer}}` also gets the name of that member.
+queries.py explains the expressions. A legend with `node {{node}}` also gets the name of that node.
 """
 
 import json
@@ -15,6 +15,8 @@ from grafana_foundation_sdk.models.prometheus import PromQueryFormat
 from queries import BAD, DOWN, GOOD, NO_METRICS, PLAIN, UNKNOWN, State, clusters, expand, first_of, named, or_down, relabel
 
 TAG = "kvorum"
+# The legend of a series that has the name of its node already.
+NODE = "{{name}} (node {{node}})"
 METRICS = model.DataSourceRef(type_val="prometheus", uid="${datasource}")
 
 ROLES = [
@@ -30,11 +32,8 @@ ROLES = [
 
 
 def query(expression, legend="", instant=False):
-    for label in ("node", "peer"):
-        number = "node {{" + label + "}}"
-        if number in legend:
-            expression = named(expression, label)
-            legend = legend.replace(number, "{{name}} (" + number + ")")
+    if "node {{node}}" in legend and NODE not in legend:
+        expression, legend = named(expression), legend.replace("node {{node}}", NODE)
     built = prometheus.Dataquery().datasource(METRICS).expr(expand(expression)).legend_format(legend or "__auto")
     return built.instant() if instant else built.range()
 
@@ -80,12 +79,12 @@ def tile(title, description, expression, unit, limits=(PLAIN,), unless=(NO_METRI
 def node_tile(title, description, expression, unit, limits=(PLAIN,)):
     """A figure for each chosen node."""
     expression = or_down(f"max by (node) ({expression})", chosen=True)
-    return _stat(title, description, expression, {DOWN: State("down", BAD)}, "node {{node}}", unit, limits)
+    return _stat(title, description, expression, {DOWN: State("down", BAD)}, NODE, unit, limits)
 
 
 def text_tile(title, description, expression, unless=(NO_METRICS,)):
     """Shows the label `text` of a series. Grafana leaves such a tile blank if there is no series."""
-    panel = _stat(title, description, *first_of([*unless, expression, UNKNOWN]), "{{text}}", "none", (PLAIN,))
+    panel = _stat(title, description, *first_of([*unless, expression, UNKNOWN], has_text=True), "{{text}}", "none", (PLAIN,))
     return panel.text_mode(options.BigValueTextMode.NAME)
 
 
@@ -146,9 +145,9 @@ def timeline(title, description, expression, legend, mappings, width=12, height=
 def roles(width=12, height=8):
     return timeline(
         "Roles",
-        "Raft role of each node. Writes wait during a leader change. Down: Prometheus does not reach the node.",
+        "Raft role of each node. Writes wait during a leader change. Down: Prometheus has no metrics of the node.",
         or_down("max by (node) (kvorum_raft_is_leader{cluster} + kvorum_raft_has_leader{cluster})"),
-        "node {{node}}",
+        NODE,
         ROLES,
         width,
         height,
@@ -176,8 +175,8 @@ def distribution(title, description, buckets, unit, width=12, height=8):
 
 
 def rows(title, description, columns, width=12, height=8):
-    """A table with one row for each node. `columns` holds name, expression and unit; the first label is `node`."""
-    targets = [query(named(expression), instant=True).format(PromQueryFormat.TABLE) for _, expression, _ in columns]
+    """A table with one row for each node. `columns` holds name, expression and unit. Each expression names its nodes."""
+    targets = [query(expression, instant=True).format(PromQueryFormat.TABLE) for _, expression, _ in columns]
     names = {f"Value #{chr(ord('A') + at)}": name for at, (name, _, _) in enumerate(columns)}
     panel = _panel(table.Panel, title, description, targets, width, height)
     panel.with_transformation(model.DataTransformerConfig(id_val="merge", options={}))
@@ -252,7 +251,7 @@ def variables(nodes):
     yield (
         dashboard.QueryVariable("cluster")
         .label("Cluster")
-        .description("Namespace, shard and the start of the cluster ID. Each shard is a cluster of its own.")
+        .description("Release or project, shard and the start of the cluster ID. Each shard is a cluster of its own.")
         .datasource(METRICS)
         .query(f"query_result({clusters()})")
         .regex('/kvorum_cluster="(?<value>[^"]+)|text="(?<text>[^"]+)/g')

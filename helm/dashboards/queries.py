@@ -4,6 +4,8 @@ Expressions write `{cluster}` for the chosen cluster and `{nodes}` for the chose
 as in `{nodes, outcome!="ok"}`. `[$rate]` is a window that fits the resolution of the graph.
 
 A cluster gets the label `shard` with its second shard, which starts new series. So every expression aggregates.
+
+A long expression has a line for each part, with a comment, so that the figure is easy to find in Grafana's editor.
 """
 
 from collections.abc import Sequence
@@ -46,16 +48,43 @@ def relabel(expression: str, label: str, replacement: str, source: str = "", pat
     return f'label_replace({expression}, "{label}", "{replacement}", "{source}", "{pattern}")'
 
 
-def named(expression: str, label: str = "node") -> str:
-    """Adds the label `name` to each series: the host, without its domain, of the member whose id is in `label`.
+def names(series: str = "last_over_time(kvorum_node_info{cluster}[1h])") -> str:
+    """A series for each node, whose label `name` has its host without the domain. One that is down keeps it for an hour."""
+    return relabel(f"topk by (node) (1, {series})", "name", "$1", "name", "([a-zA-Z][^.:]*)[.:].*")
 
-    A series stays as it is if its member reports no name. The last hour counts, so one that is down keeps its name.
-    """
-    names = "topk by (node) (1, last_over_time(kvorum_node_info{cluster}[1h]))"
-    names = relabel(names, "name", "$1", "name", "([a-zA-Z][^.:]*)[.:].*")
-    if label != "node":
-        names = relabel(names, label, "$1", "node", "(.*)")
-    return f"({expression}) * on ({label}) group_left (name) {names} or on ({label}) ({expression})"
+
+# The other members, which the leader lists whether they run or not.
+PEERS = relabel("kvorum_raft_peer_lag_entries{cluster}", "node", "$1", "peer", "(.*)")
+
+
+def named(expression: str, known: str = names("kvorum_node_info{cluster}")) -> str:
+    """Adds the label `name` to the series of each node."""
+    return f"({expression})\n# The names of the nodes\n* on (node) group_left (name) {known}"
+
+
+def named_members(expression: str) -> str:
+    """As `named`, for an expression that also has series for members that are down."""
+    return named(expression, f"(\n  {names()}\n  or on (node) group by (node) ({PEERS}))")
+
+
+def by_peer(metric: str) -> str:
+    """A figure of the leader, as a series of the member that it describes."""
+    return named_members("max by (node) (" + relabel(f"{metric}{{cluster}}", "node", "$1", "peer", "(.*)") + ")")
+
+
+def percentiles(buckets: str) -> dict[str, str]:
+    return {
+        name: f"histogram_quantile({share}, sum by (le) (rate({buckets}{{cluster}}[$rate])))"
+        for name, share in (("p50", 0.5), ("p95", 0.95), ("p99", 0.99))
+    }
+
+
+def traffic(matcher: str, label: str, legend: str) -> dict[str, str]:
+    """The bytes per second in both directions, by `label`."""
+    return {
+        f"{legend} {direction}": f"sum by ({label}) (rate(kvorum_network_{direction}_bytes_total{{cluster, {matcher}}}[$rate]))"
+        for direction in ("received", "sent")
+    }
 
 
 def scraped(expression: str) -> str:
@@ -64,42 +93,51 @@ def scraped(expression: str) -> str:
 
 
 def or_down(expression: str, chosen: bool = False) -> str:
-    """Gives the value DOWN to each member that Prometheus does not reach; with `chosen`, to the chosen nodes only.
+    """Names the nodes, and gives the value DOWN to each member without metrics; with `chosen`, to the chosen nodes only.
 
     The leader lists the members. Without a leader, the nodes of the last hour count.
     """
-    peers, nodes = ('{cluster, peer=~"$node"}', "{nodes}") if chosen else ("{cluster}", "{cluster}")
-    listed = relabel(f"kvorum_raft_peer_lag_entries{peers}", "node", "$1", "peer", "(.*)")
-    recent = f"last_over_time(kvorum_uptime_seconds{nodes}[1h]) unless on () kvorum_raft_is_leader{{cluster}} == 1"
-    down = f"group by (node) ({listed} or ({recent})) unless on (node) kvorum_uptime_seconds{{cluster}}"
-    return f"{DOWN} * ({down}) or on (node) ({expression})"
+    listed = PEERS.replace("{cluster}", '{cluster, peer=~"$node"}') if chosen else PEERS
+    nodes = "{nodes}" if chosen else "{cluster}"
+    return named_members(
+        f"{expression}\n# Members that are down\nor on (node) {DOWN} * group by (node) (\n  {listed}\n"
+        f"  or last_over_time(kvorum_uptime_seconds{nodes}[1h]) unless on () kvorum_raft_is_leader{{cluster}} == 1\n"
+        ") unless on (node) kvorum_uptime_seconds{cluster}"
+    )
 
 
-def first_of(cases: Sequence[State | str]) -> tuple[str, dict[int, State]]:
+def first_of(cases: Sequence[State | str], has_text: bool = False) -> tuple[str, dict[int, State]]:
     """An expression with the result of the first case that has one, and the state that each of its values stands for.
 
-    A case is a state or an expression. The series of a state has its text in the label `text`.
+    A case is a state or an expression. With `has_text`, the series of a state has its text in the label `text`.
     """
-    parts = []
+    lines = []
     states: dict[int, State] = {}
     for case in cases:
+        comment = "The figure"
         if isinstance(case, State):
-            value = DOWN - 1 - len(states)
+            value, comment = DOWN - 1 - len(states), f"Shown as: {case.text}"
             states[value] = case
-            condition = f" and on () ({case.condition})" if case.condition else ""
-            case = relabel(f"vector({value})", "text", case.text) + condition
-        parts.append(f"({case})")
-    return " or on () ".join(parts), states
+            series = relabel(f"vector({value})", "text", case.text) if has_text else f"vector({value})"
+            case = f"{series} and on () {case.condition}" if case.condition else series
+        lines.append(f"# {comment}\n{'or on () ' if lines else ''}({case})")
+    return "\n".join(lines), states
 
 
 def clusters() -> str:
-    """A series for each cluster of the time range, with a label `text` such as `shop, shard 1, cluster 5f3a9c01`."""
+    """A series for each cluster of the time range, with a label `text` such as `shop/kvorum, shard 1, cluster 5f3a9c01`.
+
+    A cluster whose nodes know no deployment is named by its namespace.
+    """
     sharded = "group by (kvorum_cluster, namespace, shard) (last_over_time(kvorum_shard_id[$__range]))"
     others = 'group by (kvorum_cluster, namespace) (last_over_time(kvorum_uptime_seconds{node!=""}[$__range]))'
-    series = f"{sharded} or on (kvorum_cluster) {others}"
-    series = relabel(series, "namespace", "$1, ", "namespace", "(.+)")
+    deployed = 'last_over_time(kvorum_deployment_info{deployment!=""}[$__range])'
+    by_namespace = relabel(others, "deployment", "$1", "namespace", "(.*)")
+    known = f"topk by (kvorum_cluster) (1, {deployed} or on (kvorum_cluster) {by_namespace})"
+    series = f"({sharded} or on (kvorum_cluster) {others}) * on (kvorum_cluster) group_left (deployment) {known}"
     series = relabel(series, "shard", "shard $1, ", "shard", "(.+)")
+    series = relabel(series, "deployment", "$1, ", "deployment", "(.+)")
     series = relabel(series, "id", "cluster $1", "kvorum_cluster", "(.{8}).*")
     # Grafana sorts by the text, so this word puts a cluster behind the one that has replaced it.
     stopped = relabel(f"{series} unless on (kvorum_cluster) kvorum_uptime_seconds", "id", "stopped $1", "id", "(.+)")
-    return f'label_join({stopped} or on (kvorum_cluster) {series}, "text", "", "namespace", "shard", "id")'
+    return f'label_join({stopped} or on (kvorum_cluster) {series}, "text", "", "deployment", "shard", "id")'

@@ -1,7 +1,7 @@
 """How the nodes agree: leadership, replication, and the trust between members."""
 
-from panels import board, graph, roles, steps, tile
-from queries import BAD, GOOD, LEADERLESS, NOTICE, UNKNOWN, WARNING, State
+from panels import NODE, board, graph, roles, steps, tile
+from queries import BAD, GOOD, LEADERLESS, NOTICE, UNKNOWN, WARNING, State, by_peer, traffic
 
 # A voter that is down does not lag while nothing is written.
 VOTER_DOWN = State("voter down", WARNING, "kvorum_raft_voters{cluster} > kvorum_raft_voters_reachable{cluster}")
@@ -37,7 +37,7 @@ def dashboard():
         tile(
             "State mismatches",
             "Times that the leader found members with different state at the same log index. Must be 0.",
-            "sum(kvorum_raft_state_hash_mismatches_total{cluster})",
+            "sum(max by (node) (kvorum_raft_state_hash_mismatches_total{cluster}))",
             "none",
             (GOOD, (1, BAD)),
             LEADERLESS,
@@ -65,7 +65,7 @@ def dashboard():
         graph(
             "Replication lag",
             "Log entries by which each member trails the leader. The dashed line is the alert threshold.",
-            {"node {{peer}}": "max by (peer) (kvorum_raft_peer_lag_entries{cluster})"},
+            {NODE: by_peer("kvorum_raft_peer_lag_entries")},
             "short",
             limit=10000,
         ),
@@ -74,6 +74,20 @@ def dashboard():
             "Committed entries that a node has not applied yet. Reads on that node wait for them.",
             {"node {{node}}": "max by (node) (kvorum_raft_commit_index{nodes} - kvorum_raft_applied_index{nodes})"},
             "short",
+        ),
+        graph(
+            "Round trip",
+            "Time for a heartbeat from the leader to each member and back. A write takes at least that of a majority.",
+            {NODE: by_peer("kvorum_raft_peer_round_trip_seconds")},
+            "s",
+            width=12,
+        ),
+        graph(
+            "Peer traffic",
+            "Bytes per second from and to other nodes: entries, snapshots and forwarded requests.",
+            traffic('protocol="peer", node=~"$node"', "node", "node {{node}}"),
+            "binBps",
+            width=12,
         ),
     ]
     work = [

@@ -460,7 +460,12 @@ alerts:
   enabled: auto
   # Labels for the PrometheusRule
   labels: {}
-  # Names of alerts to disable
+  # Labels for every alert, such as `{team: shop}`
+  # @schema {"additionalProperties": {"type": "string"}}
+  ruleLabels: {}
+  # URL of your copy of the page with the runbooks; each alert's `runbook_url` adds its section
+  runbookUrl: ""
+  # Names of alerts to disable for this release
   # @schema {"items": {"type": "string"}}
   disabled: []
   # Extra rule groups
@@ -492,7 +497,8 @@ telemetry:
   # Fraction of requests to trace
   # @schema {"type": "number", "minimum": 0, "maximum": 1}
   sampleRatio: 0.01
-  # Also export metrics to the endpoint
+  # Also export metrics to the endpoint, every 15 seconds. If they reach a Prometheus that scrapes the nodes, set
+  # `metrics.enabled` to false
   metrics: false
 
 undo:

@@ -173,6 +173,29 @@ fn panels_stay_true_after_a_restart_at_other_addresses() {
     prometheus.reads("kvorum_raft_voters", 3.0);
 }
 
+/// Goal: the loss of one node and of all raises their alerts, and the critical one ends with the outage.
+#[test]
+#[ignore = "needs Docker: tests/containers/run"]
+fn alerts_notice_an_outage() {
+    let cluster = Cluster::up(&image(), "outage");
+    let prometheus = Prometheus::beside(&cluster);
+    let alerts = |matchers: &str| format!("count(ALERTS{{{matchers}}}) or vector(0)");
+    let critical = alerts(r#"severity="critical""#);
+    prometheus.reads(&format!(r#"count(kvorum_deployment_info{{deployment="{}"}})"#, cluster.project), 3.0);
+    prometheus.reads(&critical, 0.0);
+    cluster.compose(&["kill", NODES[2]]).expect("a node is killed");
+    prometheus.reads(&alerts(r#"alertname=~"KvorumMemberDown|KvorumNoFailureTolerated""#), 2.0);
+
+    cluster.compose(&["kill", NODES[0], NODES[1]]).expect("the others are killed");
+    let down = r#"ALERTS_FOR_STATE{alertname="KvorumClusterDown"}"#;
+    for pending_s in [0, 60, 120] {
+        prometheus.reads(&format!("count(time() - {down} > {pending_s})"), 1.0);
+    }
+    prometheus.reads(&alerts(r#"alertname="KvorumClusterDown", alertstate="firing""#), 1.0);
+    cluster.compose(&["up", "-d", "--wait"]).expect("the nodes start");
+    prometheus.reads(&critical, 0.0);
+}
+
 /// Goal: metrics that nodes send to Prometheus have the names of those that it scrapes. So dashboards and rules work with both.
 #[test]
 #[ignore = "needs Docker: tests/containers/run"]

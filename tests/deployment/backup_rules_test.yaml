@@ -20,6 +20,7 @@ tests:
               summary: The last backup of cluster a is old
               description: It was taken 2h 25m 0s ago.
               runbook: src/docs/runbooks.md#kvorumbackuptooold
+              runbook_url: src/docs/runbooks.md#kvorumbackuptooold
 
   - name: 'KvorumBackupTooOld fires: only another cluster has ever succeeded, on one of its nodes'
     interval: 5m
@@ -39,6 +40,7 @@ tests:
               summary: The last backup of cluster a is missing
               description: No scheduled backup has succeeded.
               runbook: src/docs/runbooks.md#kvorumbackuptooold
+              runbook_url: src/docs/runbooks.md#kvorumbackuptooold
 
   - name: 'KvorumBackupTooOld is silent: one interval is longer than two days, and one shorter than a scrape'
     interval: 5m
@@ -67,6 +69,7 @@ tests:
               summary: Cluster a uploads no backups
               description: The prefix in backup.url belongs to another cluster.
               runbook: src/docs/runbooks.md#kvorumbackuprejected
+              runbook_url: src/docs/runbooks.md#kvorumbackuprejected
       - {alertname: KvorumBackupRejected, eval_time: 15m}
 
   - name: 'KvorumMetricsMissing ends when a restored cluster runs, and no other cluster ends it'
@@ -88,5 +91,6 @@ tests:
               summary: Nodes of cluster lost are not being scraped
               description: Prometheus scrapes fewer nodes than the cluster has voters.
               runbook: src/docs/runbooks.md#kvorummetricsmissing
+              runbook_url: src/docs/runbooks.md#kvorummetricsmissing
       - {alertname: KvorumMetricsMissing, eval_time: 100m}
       - {alertname: KvorumMetricsMissing, eval_time: 125m}

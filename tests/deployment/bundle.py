@@ -1,10 +1,13 @@
 """Asks the running bundle of compose.yaml, with the profiles monitoring and load, whether its parts found each other.
 
 Prometheus has all nodes and rules. Grafana has its data sources and dashboards, and panels get data through it. Tempo has
-traces of the nodes. Ports are those that compose.yaml has by default.
+traces of the nodes. Ports are those that compose.yaml has by default, and KVORUM_METRICS must be as for `up`.
+At the end it kills one node and then all, and expects their alerts.
 """
 
 import json
+import os
+import subprocess
 import time
 import urllib.error
 import urllib.parse
@@ -12,8 +15,8 @@ import urllib.request
 
 GRAFANA = "http://127.0.0.1:3000"
 PROMETHEUS = "http://127.0.0.1:9090"
-PATIENCE_S = 180
-DASHBOARDS = {"kvorum-overview", "kvorum-raft", "kvorum-cache", "kvorum-node"}
+PATIENCE_S = 240
+DASHBOARDS = {"kvorum-overview", "kvorum-raft", "kvorum-cache", "kvorum-node", "kvorum-shards"}
 
 
 def ask(url, **query):
@@ -32,9 +35,25 @@ def ask_panel(expression):
         return json.load(answer)["results"]["A"]["frames"]
 
 
-def nodes_are_scraped():
+def query(expression):
+    return ask(f"{PROMETHEUS}/api/v1/query", query=expression)["data"]["result"]
+
+
+def kill(*nodes):
+    subprocess.run(["docker", "compose", "kill", *nodes], check=True)
+
+
+def one_node_is_missed():
+    return len(query("kvorum_uptime_seconds")) == 2 and query('ALERTS{alertname="KvorumMemberDown"}')
+
+
+def the_outage_is_critical():
+    return query('ALERTS{alertname="KvorumClusterDown", alertstate="firing", severity="critical"}')
+
+
+def metrics_take_one_path():
     targets = ask(f"{PROMETHEUS}/api/v1/targets")["data"]["activeTargets"]
-    return [target["health"] for target in targets] == ["up"] * 3
+    return [target["health"] for target in targets] == ([] if os.environ.get("KVORUM_METRICS") == "otlp" else ["up"] * 3)
 
 
 def rules_are_loaded():
@@ -65,10 +84,9 @@ def visitors_may_explore():
     return ask(f"{GRAFANA}/api/access-control/user/actions")["datasources:explore"]
 
 
-def main():
+def expect(*checks):
     deadline = time.monotonic() + PATIENCE_S
-    checks = [nodes_are_scraped, rules_are_loaded, dashboards_are_there, sources_answer, panels_get_data, traces_arrive]
-    for check in [*checks, visitors_may_explore]:
+    for check in checks:
         reason = "says no"
         while True:
             try:
@@ -80,6 +98,15 @@ def main():
                 raise SystemExit(f"{check.__name__}: {reason}")
             time.sleep(1)
         print(f"{check.__name__}: yes")
+
+
+def main():
+    expect(metrics_take_one_path, rules_are_loaded, dashboards_are_there, sources_answer, panels_get_data, traces_arrive)
+    expect(visitors_may_explore)
+    kill("kvorum-3")
+    expect(one_node_is_missed)
+    kill("kvorum-1", "kvorum-2")
+    expect(the_outage_is_critical)
 
 
 if __name__ == "__main__":

@@ -284,11 +284,14 @@ def check_proxies():
 
 
 def check_alerts(objects):
-    """Alerts arrive as they are in the file, their marks included."""
-    rules = objects["PrometheusRule", "kvorum"]["spec"]["groups"]
+    """Every rule of the file arrives, apart from the disabled alert. alerts.py evaluates them."""
+
+    def names(groups):
+        return [rule.get("alert", rule.get("record")) for group in groups for rule in group["rules"]]
+
+    _claim, *rules, _own = objects["PrometheusRule", "kvorum"]["spec"]["groups"]
     file = yaml.safe_load((CHART / "files/rules.yaml").read_text())["groups"]
-    wanted = [{**group, "rules": [rule for rule in group["rules"] if rule.get("alert") != "KvorumBackupTooOld"]} for group in file]
-    if [group for group in rules if group["name"] != "own"] != [group for group in wanted if group["rules"]]:
+    if names(rules) != [name for name in names(file) if name != "KvorumBackupTooOld"]:
         yield "the alerts differ from files/rules.yaml"
 
 

@@ -60,12 +60,12 @@ def known_dimensions():
 @functools.cache
 def known_metrics():
     """The labels of each series that a node or a rule makes, by its name."""
-    known = {"ALERTS": OWN_LABELS | {"alertname", "alertstate"}}
+    known = {"ALERTS": OWN_LABELS | {"alertname", "alertstate"}, "kube_node_info": {"node"}}
     known.update({name: labels for name, _, labels in documented_series()})
     known.update({name: OWN_LABELS for name in re.findall(r"`(process_\w+)`", PAGE.read_text())})
     for rule in rules():
         if "record" in rule:
-            known[rule["record"]] = OWN_LABELS | {"protocol"}
+            known[rule["record"]] = OWN_LABELS | {"protocol", "deployment"}
     return known
 
 
@@ -80,7 +80,7 @@ def parse(expression):
 
 
 def faults_of(expression, known):
-    """Finds the metrics and labels in an expression that no series has."""
+    """Finds the metrics and labels in an expression that no series has. Pushed metrics lack `up`, `job` and `instance`."""
     try:
         parsed = parse(expression)
     except ValueError as error:
@@ -95,6 +95,8 @@ def faults_of(expression, known):
             selectors.append(node)
         elif isinstance(node, promql_parser.AggregateExpr) and node.modifier:
             grouping.update(node.modifier.labels)
+        elif isinstance(node, promql_parser.BinaryExpr) and node.modifier and node.modifier.matching:
+            grouping.update({"job", "instance"}.intersection(node.modifier.matching.labels))
 
     promql_parser.walk(parsed, visit)
     if not selectors:
@@ -180,7 +182,8 @@ def check_rules():
         if "alert" not in rule:
             continue
         alerts.add(name)
-        if rule["annotations"]["runbook"] != f"src/docs/runbooks.md#{name.lower()}":
+        links, section = rule["annotations"], f"#{name.lower()}"
+        if links["runbook"] != f"src/docs/runbooks.md{section}" or not links["runbook_url"].endswith(section):
             yield f"{name}: the runbook is another alert's"
         places = {"runbook": sections, "case that fires": fires, "silent case": silent}
         for place, names in places.items():

@@ -123,7 +123,21 @@ def check_scale():
                 assert one.get("scale", 1) == one.get("deploy", {}).get("replicas", 1), name
 
 
+def check_paths_of_metrics():
+    """Goal: the bundled Prometheus either scrapes the nodes or receives their metrics, and never does both."""
+    bundled, own = "http://kvorum-prometheus:9090/api/v1/otlp/v1/metrics", "https://own.example/v1/metrics"
+    for variables, endpoint in (("", ""), ("KVORUM_METRICS=otlp", bundled), (f"KVORUM_METRICS_ENDPOINT={own}", own)):
+        for services, name in ((checkout(variables), "prometheus"), (included(variables, ["monitoring"]), "kvorum-prometheus")):
+            node, prometheus = services["kvorum-2"]["environment"], services[name]
+            assert node["OTEL_EXPORTER_OTLP_METRICS_ENDPOINT"] == endpoint
+            assert ("otlp" in node["OTEL_METRICS_EXPORTER"]) == bool(endpoint)
+            assert ("--web.enable-otlp-receiver" in prometheus["command"]) == (endpoint == bundled)
+            assert any("scrape" in path for path in mounts(prometheus)) == (endpoint != bundled)
+    assert included()["kvorum-2"]["environment"]["KVORUM_DEPLOYMENT"] == "shop"
+
+
 CHECKS = [
+    check_paths_of_metrics,
     check_same_variables,
     check_own_env_file,
     check_bucket_directory,

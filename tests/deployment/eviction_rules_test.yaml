@@ -27,6 +27,7 @@ tests:
               summary: Cluster a may soon evict keys of the class last
               description: They take 45% of the room, and lose their protection above 50%.
               runbook: src/docs/runbooks.md#kvorumlastkeysatrisk
+              runbook_url: src/docs/runbooks.md#kvorumlastkeysatrisk
       - {eval_time: 5m, alertname: KvorumNeverKeysNearLimit}
 
   - name: The key limit counts beside a distant byte limit
@@ -47,6 +48,7 @@ tests:
               summary: Cluster a may soon evict keys of the class last
               description: They take 45% of the room, and lose their protection above 50%.
               runbook: src/docs/runbooks.md#kvorumlastkeysatrisk
+              runbook_url: src/docs/runbooks.md#kvorumlastkeysatrisk
       - eval_time: 5m
         alertname: KvorumNeverKeysNearLimit
         exp_alerts:
@@ -55,6 +57,7 @@ tests:
               summary: Keys of the class never nearly fill cluster a
               description: They take 90% of the limit. At the limit, the store rejects writes.
               runbook: src/docs/runbooks.md#kvorumneverkeysnearlimit
+              runbook_url: src/docs/runbooks.md#kvorumneverkeysnearlimit
 
   - name: Never keys above a lowered limit leave no room
     interval: 1m
@@ -71,6 +74,7 @@ tests:
               summary: Cluster a may soon evict keys of the class last
               description: They take 100% of the room, and lose their protection above 50%.
               runbook: src/docs/runbooks.md#kvorumlastkeysatrisk
+              runbook_url: src/docs/runbooks.md#kvorumlastkeysatrisk
       - eval_time: 5m
         alertname: KvorumNeverKeysNearLimit
         exp_alerts:
@@ -79,6 +83,7 @@ tests:
               summary: Keys of the class never nearly fill cluster a
               description: They take 120% of the limit. At the limit, the store rejects writes.
               runbook: src/docs/runbooks.md#kvorumneverkeysnearlimit
+              runbook_url: src/docs/runbooks.md#kvorumneverkeysnearlimit
 
   - name: Without last keys, none is at risk
     interval: 1m
@@ -96,6 +101,7 @@ tests:
               summary: Keys of the class never nearly fill cluster a
               description: They take 100% of the limit. At the limit, the store rejects writes.
               runbook: src/docs/runbooks.md#kvorumneverkeysnearlimit
+              runbook_url: src/docs/runbooks.md#kvorumneverkeysnearlimit
 
   - name: Silent below the thresholds
     interval: 1m
@@ -140,6 +146,7 @@ tests:
               summary: Cluster a may soon evict keys of the class last
               description: They take 45% of the room, and lose their protection above 50%.
               runbook: src/docs/runbooks.md#kvorumlastkeysatrisk
+              runbook_url: src/docs/runbooks.md#kvorumlastkeysatrisk
       - eval_time: 5m
         alertname: KvorumNeverKeysNearLimit
         exp_alerts:
@@ -148,6 +155,7 @@ tests:
               summary: Keys of the class never nearly fill cluster a
               description: They take 90% of the limit. At the limit, the store rejects writes.
               runbook: src/docs/runbooks.md#kvorumneverkeysnearlimit
+              runbook_url: src/docs/runbooks.md#kvorumneverkeysnearlimit
 
   - name: An eviction counts once, in its shard, for 15 minutes
     interval: 1m
@@ -165,6 +173,7 @@ tests:
               summary: Cluster a evicted keys of the class last
               description: 1 in 15 minutes. Jobs or locks may be lost.
               runbook: src/docs/runbooks.md#kvorumlastkeysevicted
+              runbook_url: src/docs/runbooks.md#kvorumlastkeysevicted
       - {eval_time: 36m, alertname: KvorumLastKeysEvicted}
 
   - name: A new cluster reports an eviction at once
@@ -180,6 +189,7 @@ tests:
               summary: Cluster a evicted keys of the class last
               description: 3 in 15 minutes. Jobs or locks may be lost.
               runbook: src/docs/runbooks.md#kvorumlastkeysevicted
+              runbook_url: src/docs/runbooks.md#kvorumlastkeysevicted
 
   - name: An eviction counts when the cluster gets its second shard
     interval: 1m
@@ -195,6 +205,7 @@ tests:
               summary: Cluster a evicted keys of the class last
               description: 2 in 15 minutes. Jobs or locks may be lost.
               runbook: src/docs/runbooks.md#kvorumlastkeysevicted
+              runbook_url: src/docs/runbooks.md#kvorumlastkeysevicted
 
   - name: Silent when normal keys go, and when a node replays its log
     interval: 1m

@@ -13,7 +13,34 @@ from check import RULES
 from ports import free_port
 
 
-class Prometheus:
+class Store:
+    """A process with the query API of Prometheus."""
+
+    def stop(self):
+        self.process.kill()
+        self.process.wait()
+
+    def get(self, path, **parameters):
+        url = f"http://{self.address}/api/v1/{path}?{urllib.parse.urlencode(parameters)}"
+        try:
+            with urllib.request.urlopen(url, timeout=300) as response:
+                return json.load(response)["data"]
+        except urllib.error.HTTPError as error:
+            raise AssertionError(f"{parameters}: {error.read().decode()}") from None
+
+    def query(self, expression, now):
+        return self.get("query", query=expression, time=now)["result"]
+
+    def is_ready(self):
+        assert self.process.poll() is None, "Prometheus has stopped"
+        try:
+            with urllib.request.urlopen(f"http://{self.address}/-/ready", timeout=60):
+                return True
+        except OSError:
+            return False
+
+
+class Prometheus(Store):
     def __init__(self, directory, targets, labels):
         groups = yaml.safe_load(RULES.read_text())["groups"]
         for group in groups:
@@ -38,29 +65,6 @@ class Prometheus:
         flags = ["--config.file=prometheus.yaml", "--storage.tsdb.path=tsdb", f"--web.listen-address={self.address}"]
         self.started = int(time.time())
         self.process = subprocess.Popen(["prometheus", "--log.level=error", *flags], cwd=directory)
-
-    def stop(self):
-        self.process.kill()
-        self.process.wait()
-
-    def get(self, path, **parameters):
-        url = f"http://{self.address}/api/v1/{path}?{urllib.parse.urlencode(parameters)}"
-        try:
-            with urllib.request.urlopen(url, timeout=300) as response:
-                return json.load(response)["data"]
-        except urllib.error.HTTPError as error:
-            raise AssertionError(f"{parameters}: {error.read().decode()}") from None
-
-    def query(self, expression, now):
-        return self.get("query", query=expression, time=now)["result"]
-
-    def is_ready(self):
-        assert self.process.poll() is None, "Prometheus has stopped"
-        try:
-            with urllib.request.urlopen(f"http://{self.address}/-/ready", timeout=60):
-                return True
-        except OSError:
-            return False
 
     def settled(self):
         """The last whole second whose data is final, or None. Samples bear the time at which their scrape began."""

@@ -19,6 +19,7 @@ tests:
               summary: Cluster a has no leader
               description: No node has a leader. The cluster accepts no writes and serves no linearizable reads.
               runbook: src/docs/runbooks.md#kvorumnoleader
+              runbook_url: src/docs/runbooks.md#kvorumnoleader
 
   - name: 'KvorumNoLeader is silent: one node is cut off, the others have a leader'
     interval: 1m
@@ -61,6 +62,7 @@ tests:
               summary: '1 voters of cluster a are unreachable'
               description: The leader cannot reach them. Reads and writes continue while a majority responds.
               runbook: src/docs/runbooks.md#kvorummemberdown
+              runbook_url: src/docs/runbooks.md#kvorummemberdown
 
   - name: 'KvorumMemberDown is silent: all answer; what followers reach does not count'
     interval: 1m
@@ -115,6 +117,7 @@ tests:
               summary: Cluster a cannot tolerate another failure
               description: Writes stop if one more voter fails.
               runbook: src/docs/runbooks.md#kvorumnofailuretolerated
+              runbook_url: src/docs/runbooks.md#kvorumnofailuretolerated
 
   - name: 'KvorumNoFailureTolerated is silent: four of five are left'
     interval: 1m
@@ -160,6 +163,7 @@ tests:
               summary: Nodes of cluster a are not being scraped
               description: Prometheus scrapes fewer nodes than the cluster has voters.
               runbook: src/docs/runbooks.md#kvorummetricsmissing
+              runbook_url: src/docs/runbooks.md#kvorummetricsmissing
 
   - name: 'KvorumMetricsMissing fires: the whole cluster has vanished'
     interval: 1m
@@ -179,6 +183,7 @@ tests:
               summary: Nodes of cluster a are not being scraped
               description: Prometheus scrapes fewer nodes than the cluster has voters.
               runbook: src/docs/runbooks.md#kvorummetricsmissing
+              runbook_url: src/docs/runbooks.md#kvorummetricsmissing
 
   - name: 'KvorumMetricsMissing is silent: all deliver, and a learner too'
     interval: 1m
@@ -210,6 +215,7 @@ tests:
               summary: Cluster a has frequent leader changes
               description: '8 changes in 15 minutes. Writes wait during each election.'
               runbook: src/docs/runbooks.md#kvorumfrequentelections
+              runbook_url: src/docs/runbooks.md#kvorumfrequentelections
 
   - name: 'KvorumFrequentElections is silent: an upgrade of three nodes'
     interval: 1m
@@ -244,6 +250,7 @@ tests:
               summary: Member 2 of cluster a lags behind
               description: It is missing 50000 log entries and is not catching up.
               runbook: src/docs/runbooks.md#kvorumfollowerlags
+              runbook_url: src/docs/runbooks.md#kvorumfollowerlags
 
   - name: 'KvorumFollowerLags is silent: it catches up'
     interval: 1m
@@ -294,6 +301,7 @@ tests:
               summary: Node 1 of cluster a detected a state mismatch
               description: Members differ at the same log index. Members that differ from the majority stop serving.
               runbook: src/docs/runbooks.md#kvorumstatemismatch
+              runbook_url: src/docs/runbooks.md#kvorumstatemismatch
 
   - name: 'KvorumStateMismatch is silent'
     interval: 1m
@@ -320,6 +328,7 @@ tests:
               summary: '5% of the commands fail in cluster a'
               description: These are server-side errors. Invalid requests and missing keys do not count.
               runbook: src/docs/runbooks.md#kvorumerrors
+              runbook_url: src/docs/runbooks.md#kvorumerrors
 
   - name: 'KvorumErrors is silent: keys that are not there are no errors'
     interval: 1m
@@ -356,6 +365,7 @@ tests:
               summary: The disk of node 1 is slow
               description: The p99 WAL fsync latency is 185ms.
               runbook: src/docs/runbooks.md#kvorumslowdisk
+              runbook_url: src/docs/runbooks.md#kvorumslowdisk
 
   - name: 'KvorumSlowDisk is silent: one in 1000 does'
     interval: 1m
@@ -381,6 +391,7 @@ tests:
               summary: The disk of node 1 is nearly full
               description: '5% of the disk is free. A node with a full disk rejects writes.'
               runbook: src/docs/runbooks.md#kvorumdisknearlyfull
+              runbook_url: src/docs/runbooks.md#kvorumdisknearlyfull
 
   - name: 'KvorumDiskNearlyFull is silent'
     interval: 1m
@@ -412,6 +423,7 @@ tests:
               summary: The store of cluster a is nearly full
               description: '95% of the limit is in use. A full store rejects writes.'
               runbook: src/docs/runbooks.md#kvorummemorynearlyfull
+              runbook_url: src/docs/runbooks.md#kvorummemorynearlyfull
 
   - name: 'KvorumMemoryNearlyFull is silent: a full cache evicts'
     interval: 1m
@@ -462,6 +474,7 @@ tests:
               summary: Cluster a has not applied a setting or the admin's password
               description: The command `kvorum cluster status` names it and the reason.
               runbook: src/docs/runbooks.md#kvorumsettingnotapplied
+              runbook_url: src/docs/runbooks.md#kvorumsettingnotapplied
 
   - name: 'KvorumClockOffset fires: a clock that is slow'
     interval: 1m
@@ -478,6 +491,7 @@ tests:
               summary: The clock of node 1 is wrong
               description: It differs from cluster time by 2.5s.
               runbook: src/docs/runbooks.md#kvorumclockoffset
+              runbook_url: src/docs/runbooks.md#kvorumclockoffset
 
   - name: 'KvorumClockOffset is silent'
     interval: 1m
@@ -503,6 +517,7 @@ tests:
               summary: Many logins to cluster a fail
               description: 100 in 10 minutes. Someone may be guessing passwords.
               runbook: src/docs/runbooks.md#kvorumfailedlogins
+              runbook_url: src/docs/runbooks.md#kvorumfailedlogins
 
   - name: 'KvorumFailedLogins is silent: people mistype, and many log in'
     interval: 1m
@@ -526,6 +541,7 @@ tests:
               summary: Cluster a is throttling logins
               description: 10 attempts in 10 minutes were rejected without a password check.
               runbook: src/docs/runbooks.md#kvorumloginsthrottled
+              runbook_url: src/docs/runbooks.md#kvorumloginsthrottled
 
   - name: 'KvorumLoginsThrottled is silent: somebody gave up long ago'
     interval: 1m
@@ -548,6 +564,7 @@ tests:
               summary: A certificate of node 1 expires soon
               description: It expires in 9d 23h 0m 0s.
               runbook: src/docs/runbooks.md#kvorumcertificateexpires
+              runbook_url: src/docs/runbooks.md#kvorumcertificateexpires
 
   - name: 'KvorumCertificateExpires is silent: thirty days from the start'
     interval: 1m
@@ -573,3 +590,4 @@ tests:
               summary: The clock of node 255 (kvorum-3) is wrong
               description: It differs from cluster time by 3s.
               runbook: src/docs/runbooks.md#kvorumclockoffset
+              runbook_url: src/docs/runbooks.md#kvorumclockoffset

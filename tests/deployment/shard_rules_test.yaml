@@ -20,6 +20,7 @@ tests:
               summary: Shard 1 is down
               description: No node of shard 0 reaches a leader in it. Requests for its keys fail.
               runbook: src/docs/runbooks.md#kvorumsharddown
+              runbook_url: src/docs/runbooks.md#kvorumsharddown
 
   - name: 'KvorumShardDetached fires until the shard is readmitted'
     interval: 1m
@@ -35,6 +36,7 @@ tests:
               summary: Shard 1 is waiting to be readmitted
               description: It was restored or recovered, and serves no keys.
               runbook: src/docs/runbooks.md#kvorumsharddetached
+              runbook_url: src/docs/runbooks.md#kvorumsharddetached
       - {alertname: KvorumShardDetached, eval_time: 11m}
 
   - name: 'KvorumShardMoveFailed fires once for all shards, until the next plan'
@@ -51,6 +53,7 @@ tests:
               summary: A rebalance or drain of cluster a ended early
               description: It failed or was cancelled. All keys are served, but the shards may be uneven.
               runbook: src/docs/runbooks.md#kvorumshardmovefailed
+              runbook_url: src/docs/runbooks.md#kvorumshardmovefailed
       - {alertname: KvorumShardMoveFailed, eval_time: 11m}
 
   - name: 'KvorumShardMoveStalled fires: the move stands still'
@@ -70,6 +73,7 @@ tests:
               summary: Moves of hash slots in cluster a make no progress
               description: 2kiB are left to copy, and no less than 10 minutes ago.
               runbook: src/docs/runbooks.md#kvorumshardmovestalled
+              runbook_url: src/docs/runbooks.md#kvorumshardmovestalled
 
   - name: 'KvorumShardMoveStalled fires: the move keeps starting again'
     interval: 4m
@@ -109,6 +113,7 @@ tests:
               summary: Cluster b has no leader
               description: No node has a leader. The cluster accepts no writes and serves no linearizable reads.
               runbook: src/docs/runbooks.md#kvorumnoleader
+              runbook_url: src/docs/runbooks.md#kvorumnoleader
       - alertname: KvorumMemoryNearlyFull
         eval_time: 10m
         exp_alerts:
@@ -117,6 +122,7 @@ tests:
               summary: The store of cluster b is nearly full
               description: 95% of the limit is in use. A full store rejects writes.
               runbook: src/docs/runbooks.md#kvorummemorynearlyfull
+              runbook_url: src/docs/runbooks.md#kvorummemorynearlyfull
 
   - name: 'KvorumMetricsMissing fires for a shard that vanished, and not for one that was drained first'
     interval: 1m
@@ -136,3 +142,4 @@ tests:
               summary: Nodes of cluster b are not being scraped
               description: Prometheus scrapes fewer nodes than the cluster has voters.
               runbook: src/docs/runbooks.md#kvorummetricsmissing
+              runbook_url: src/docs/runbooks.md#kvorummetricsmissing

@@ -33,6 +33,8 @@ WITHOUT_DATA = {"kvorum-node: Certificate expires in, A"}
 # A node with these variables dates its backups three hours back, which is three default intervals.
 LATE_CLOCK = {"LD_PRELOAD": "/usr/$LIB/faketime/libfaketime.so.1", "FAKETIME": "-3h", "DONT_FAKE_MONOTONIC": "1"}
 
+DEPLOYMENT = {"telemetry.deployment": "shop/kvorum"}
+
 faults = []
 # For each query and recording rule, whether it has returned a measured value in some state.
 has_data = {}
@@ -182,7 +184,7 @@ class Scenario:
         absent |= {"Detached": "no shards", "Plan failed": "no shards", "Eviction": "lru"}
         view.expect_tiles({title: Shown(text, "blue") for title, text in absent.items()})
         view.expect_tiles({"Last backup": Shown("none in a week", "yellow"), "Keys": Shown(0, "blue")})
-        expected = sorted((f"shop, cluster {shard.id[:8]}", shard.id) for shard in (self.first, self.second))
+        expected = sorted((f"shop/kvorum, cluster {shard.id[:8]}", shard.id) for shard in (self.first, self.second))
         view.expect("the variable Cluster", view.clusters, expected)
 
     def healthy(self):
@@ -201,6 +203,10 @@ class Scenario:
         view = self.expect_led(first)
         view.expect("the green tiles lack", {"Maximum lag", "Last backup"} - view.titles("green".__eq__), set())
         view.expect_positive("Commands by protocol", "http")
+        view.expect_positive("Client traffic", "http received")
+        view.expect_positive("Peer traffic", f"{first.names[0]} sent")
+        view.expect("the container limit", view.lines["Memory"]["container limit"].text, 1 << 30)
+        view.expect("Keys by database", view.lines["Keys by database"]["db0"].text, 3)
         for rule in (rule for rule in rules() if "record" in rule):
             values = [float(one["value"][1]) for one in self.prometheus.query(rule["expr"], self.now)]
             has_data[rule["record"]] = not all(map(math.isnan, values))
@@ -223,7 +229,7 @@ class Scenario:
         view.expect_tiles({"Commands": Shown(0, "blue"), "Maximum lag": Shown("no other members", "blue")})
         view.expect_positive("Requests from other shards", "served")
         view.expect_positive("Latency for other shards", "p99")
-        texts = [f"shop, shard 0, cluster {first.id[:8]}", f"shop, shard 1, cluster {second.id[:8]}"]
+        texts = [f"shop/kvorum, shard 0, cluster {first.id[:8]}", f"shop/kvorum, shard 1, cluster {second.id[:8]}"]
         view.expect("the variable Cluster", view.clusters, list(zip(texts, (first.id, second.id), strict=True)))
 
     def node_down(self):
@@ -260,7 +266,7 @@ class Scenario:
         view.expect("the tiles that are not red", view.titles("red".__ne__), {"Last backup"})
         view.expect_nodes(first, [], None)
         view.expect("the default of the variable Cluster", view.clusters[0][1], first.id)
-        view.expect("its text", view.clusters[0][0], f"shop, shard 0, stopped cluster {first.id[:8]}")
+        view.expect("its text", view.clusters[0][0], f"shop/kvorum, shard 0, stopped cluster {first.id[:8]}")
 
 
 def check_schedules(directory, stack):
@@ -288,6 +294,7 @@ def check_schedules(directory, stack):
     for shard in shards:
         shard.identify(prometheus, scenario.now)
     view = scenario.view(owner)
+    view.expect("the name without a deployment", (f"shop, cluster {owner.id[:8]}", owner.id) in view.clusters, True)
     view.expect("the green tiles lack", {"Last backup"} - view.titles("green".__eq__), set())
     scenario.view(rival).expect_tiles({"Last backup": Shown("rejected", "red")})
     scenario.view(failing).expect_tiles({"Last backup": Shown("never", "red")})
@@ -297,9 +304,10 @@ def check_schedules(directory, stack):
 def main():
     with tempfile.TemporaryDirectory() as scratch, contextlib.ExitStack() as stack:
         directory = pathlib.Path(scratch)
-        first = Shard(directory / "first", 3, {"store.max_bytes": "64MiB", "store.max_keys": 3})
+        settings = {"store.max_bytes": "64MiB", "store.max_keys": 3, "runtime.memory_bytes": "1GiB"}
+        first = Shard(directory / "first", 3, settings | DEPLOYMENT)
         stack.callback(first.stop)
-        second = Shard(directory / "second", 1, {})
+        second = Shard(directory / "second", 1, DEPLOYMENT)
         stack.callback(second.stop)
         # This node finds no cluster, so its metrics name none.
         starting = Shard(directory / "starting", 1, {"cluster.seeds": f"127.0.0.1:{free_port()}"})

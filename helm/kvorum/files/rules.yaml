@@ -1,8 +1,10 @@
-# Prometheus rules: recording rules and alerts. compose.yaml and the Helm chart load this file as it is.
+# Prometheus rules: recording rules and alerts. compose.yaml loads this file as it is, and the Helm chart adapts it to its release.
 #
-# The rules use only labels that the nodes set, so they work with every way of scraping. They keep `namespace` where
-# Prometheus adds it. Each shard has its own `kvorum_cluster`, so every rule applies to one shard. A cluster gets the
-# label `shard` with its second shard: a rule that looks far back must not group by it.
+# The rules use only labels that the nodes set, so they work whether metrics are scraped or pushed. They keep `namespace`
+# where Prometheus adds it. Each shard has its own `kvorum_cluster`, so every rule applies to one shard. A cluster gets the
+# label `shard` with its second shard: a rule that looks far back must not group by it. No group has an interval of its own,
+# because Prometheus may look back only 25 seconds for the series of an alert.
+# The external label `kvorum_runbooks` sets the URL of the page with the runbooks.
 # Each alert has a section of its name in src/docs/runbooks.md. tests/deployment/rules_test.yaml holds a case for each
 # that fires and one that does not.
 
@@ -42,6 +44,12 @@ groups:
           group by (namespace, kvorum_cluster, node, name) (
             label_replace(kvorum_node_info{name!=""}, "name", "$1", "name", "([a-zA-Z][^.:]*)[.:].*"))
 
+      # The release or project of each cluster, likewise.
+      - record: kvorum_cluster:deployment:info
+        expr: >-
+          topk by (kvorum_cluster) (1,
+            group by (kvorum_cluster, deployment) (last_over_time(kvorum_deployment_info{deployment!=""}[1h])))
+
       # The leader knows best which voters answer.
       - record: kvorum_cluster:kvorum_raft_voters_unreachable:max
         expr: >-
@@ -77,6 +85,17 @@ groups:
 
   - name: kvorum-cluster
     rules:
+      # Whoever loads this rule expects a cluster. The chart narrows the selector to the nodes of its release.
+      - alert: KvorumClusterDown
+        expr: absent(kvorum_node_info{name!=""})
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: No node of the cluster reports metrics
+          description: All nodes are down or still starting, or their metrics do not reach Prometheus.
+          runbook: src/docs/runbooks.md#kvorumclusterdown
+          runbook_url: '{{ or $externalLabels.kvorum_runbooks "src/docs/runbooks.md" }}#kvorumclusterdown'
+
       - alert: KvorumNoLeader
         expr: max by (namespace, kvorum_cluster, shard) (kvorum_raft_has_leader) == 0
         for: 1m
@@ -85,6 +104,7 @@ groups:
           summary: Cluster {{ $labels.kvorum_cluster }} has no leader
           description: No node has a leader. The cluster accepts no writes and serves no linearizable reads.
           runbook: src/docs/runbooks.md#kvorumnoleader
+          runbook_url: '{{ or $externalLabels.kvorum_runbooks "src/docs/runbooks.md" }}#kvorumnoleader'
 
       - alert: KvorumMemberDown
         expr: kvorum_cluster:kvorum_raft_voters_unreachable:max > 0
@@ -94,6 +114,7 @@ groups:
           summary: '{{ $value }} voters of cluster {{ $labels.kvorum_cluster }} are unreachable'
           description: The leader cannot reach them. Reads and writes continue while a majority responds.
           runbook: src/docs/runbooks.md#kvorummemberdown
+          runbook_url: '{{ or $externalLabels.kvorum_runbooks "src/docs/runbooks.md" }}#kvorummemberdown'
 
       - alert: KvorumNoFailureTolerated
         expr: >-
@@ -105,6 +126,23 @@ groups:
           summary: Cluster {{ $labels.kvorum_cluster }} cannot tolerate another failure
           description: Writes stop if one more voter fails.
           runbook: src/docs/runbooks.md#kvorumnofailuretolerated
+          runbook_url: '{{ or $externalLabels.kvorum_runbooks "src/docs/runbooks.md" }}#kvorumnofailuretolerated'
+
+      # One machine alone is no fault. kube-state-metrics, if it runs, knows the machines that have no node.
+      - alert: KvorumVotersShareMachine
+        expr: >-
+          count by (namespace, kvorum_cluster, shard, machine) (group by (namespace, kvorum_cluster, shard, machine, node) (
+            kvorum_deployment_info{machine!=""} and on (kvorum_cluster, node) kvorum_raft_is_voter == 1)) > 1
+          and on () (
+            count(group by (machine) (kvorum_deployment_info{machine!=""})) > 1
+            or count(group by (node) (kube_node_info)) > 1)
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $value }} voters of cluster {{ $labels.kvorum_cluster }} run on {{ $labels.machine }}'
+          description: They fail together if that machine fails.
+          runbook: src/docs/runbooks.md#kvorumvoterssharemachine
+          runbook_url: '{{ or $externalLabels.kvorum_runbooks "src/docs/runbooks.md" }}#kvorumvoterssharemachine'
 
       # The second half finds a cluster of which no node delivers metrics any more, for an hour. A shard without
       # hash slots was stopped on purpose. A restore or a recovery changes the id, so a cluster counts as replaced once a
@@ -117,7 +155,7 @@ groups:
           unless on (kvorum_cluster) kvorum_uptime_seconds
           unless on (kvorum_cluster) max by (kvorum_cluster) (last_over_time(kvorum_shard_slots[1h])) == 0
           unless on (kvorum_cluster) (
-            last_over_time(kvorum_node_info{name!=""}[1h]) and on (namespace, job, name) (
+            last_over_time(kvorum_node_info{name!=""}[1h]) and on (namespace, name) (
               kvorum_node_info{kvorum_cluster!=""} unless on (kvorum_cluster) kvorum_node_info offset 1h))
         for: 5m
         labels: {severity: warning}
@@ -125,6 +163,7 @@ groups:
           summary: Nodes of cluster {{ $labels.kvorum_cluster }} are not being scraped
           description: Prometheus scrapes fewer nodes than the cluster has voters.
           runbook: src/docs/runbooks.md#kvorummetricsmissing
+          runbook_url: '{{ or $externalLabels.kvorum_runbooks "src/docs/runbooks.md" }}#kvorummetricsmissing'
 
       - alert: KvorumFrequentElections
         expr: max by (namespace, kvorum_cluster, shard) (increase(kvorum_raft_leader_changes_total[15m])) > 3
@@ -133,6 +172,7 @@ groups:
           summary: Cluster {{ $labels.kvorum_cluster }} has frequent leader changes
           description: '{{ printf "%.0f" $value }} changes in 15 minutes. Writes wait during each election.'
           runbook: src/docs/runbooks.md#kvorumfrequentelections
+          runbook_url: '{{ or $externalLabels.kvorum_runbooks "src/docs/runbooks.md" }}#kvorumfrequentelections'
 
       # The lag of a member that is down has an alert already.
       - alert: KvorumFollowerLags
@@ -149,6 +189,7 @@ groups:
             of cluster {{ $labels.kvorum_cluster }} lags behind
           description: It is missing {{ printf "%.0f" $value }} log entries and is not catching up.
           runbook: src/docs/runbooks.md#kvorumfollowerlags
+          runbook_url: '{{ or $externalLabels.kvorum_runbooks "src/docs/runbooks.md" }}#kvorumfollowerlags'
 
       - alert: KvorumStateMismatch
         expr: max by (namespace, kvorum_cluster, shard, node) (kvorum_raft_state_hash_mismatches_total) > 0
@@ -161,6 +202,7 @@ groups:
             of cluster {{ $labels.kvorum_cluster }} detected a state mismatch
           description: Members differ at the same log index. Members that differ from the majority stop serving.
           runbook: src/docs/runbooks.md#kvorumstatemismatch
+          runbook_url: '{{ or $externalLabels.kvorum_runbooks "src/docs/runbooks.md" }}#kvorumstatemismatch'
 
       - alert: KvorumErrors
         expr: kvorum_cluster:kvorum_commands_failed:rate5m / kvorum_cluster:kvorum_commands:rate5m > 0.01
@@ -170,6 +212,7 @@ groups:
           summary: '{{ $value | humanizePercentage }} of the commands fail in cluster {{ $labels.kvorum_cluster }}'
           description: These are server-side errors. Invalid requests and missing keys do not count.
           runbook: src/docs/runbooks.md#kvorumerrors
+          runbook_url: '{{ or $externalLabels.kvorum_runbooks "src/docs/runbooks.md" }}#kvorumerrors'
 
   - name: kvorum-shards
     rules:
@@ -182,6 +225,7 @@ groups:
           summary: Shard {{ $labels.peer_shard }} is down
           description: No node of shard {{ $labels.shard }} reaches a leader in it. Requests for its keys fail.
           runbook: src/docs/runbooks.md#kvorumsharddown
+          runbook_url: '{{ or $externalLabels.kvorum_runbooks "src/docs/runbooks.md" }}#kvorumsharddown'
 
       - alert: KvorumShardDetached
         expr: max by (namespace, kvorum_cluster, shard) (kvorum_shard_detached) == 1
@@ -191,6 +235,7 @@ groups:
           summary: Shard {{ $labels.shard }} is waiting to be readmitted
           description: It was restored or recovered, and serves no keys.
           runbook: src/docs/runbooks.md#kvorumsharddetached
+          runbook_url: '{{ or $externalLabels.kvorum_runbooks "src/docs/runbooks.md" }}#kvorumsharddetached'
 
       # Every shard reports all moves. Shard 0 holds the plan.
       - alert: KvorumShardMoveFailed
@@ -201,6 +246,7 @@ groups:
           summary: A rebalance or drain of cluster {{ $labels.kvorum_cluster }} ended early
           description: It failed or was cancelled. All keys are served, but the shards may be uneven.
           runbook: src/docs/runbooks.md#kvorumshardmovefailed
+          runbook_url: '{{ or $externalLabels.kvorum_runbooks "src/docs/runbooks.md" }}#kvorumshardmovefailed'
 
       # A move that keeps starting again changes the remaining bytes too, so only a new minimum counts as progress.
       - alert: KvorumShardMoveStalled
@@ -214,6 +260,7 @@ groups:
           summary: Moves of hash slots in cluster {{ $labels.kvorum_cluster }} make no progress
           description: '{{ $value | humanize1024 }}B are left to copy, and no less than 10 minutes ago.'
           runbook: src/docs/runbooks.md#kvorumshardmovestalled
+          runbook_url: '{{ or $externalLabels.kvorum_runbooks "src/docs/runbooks.md" }}#kvorumshardmovestalled'
 
   - name: kvorum-node
     rules:
@@ -229,6 +276,7 @@ groups:
             is slow
           description: The p99 WAL fsync latency is {{ $value | humanizeDuration }}.
           runbook: src/docs/runbooks.md#kvorumslowdisk
+          runbook_url: '{{ or $externalLabels.kvorum_runbooks "src/docs/runbooks.md" }}#kvorumslowdisk'
 
       - alert: KvorumDiskNearlyFull
         expr: min by (namespace, kvorum_cluster, shard, node) (kvorum_disk_free_bytes / kvorum_disk_size_bytes) < 0.1
@@ -242,6 +290,7 @@ groups:
             is nearly full
           description: '{{ $value | humanizePercentage }} of the disk is free. A node with a full disk rejects writes.'
           runbook: src/docs/runbooks.md#kvorumdisknearlyfull
+          runbook_url: '{{ or $externalLabels.kvorum_runbooks "src/docs/runbooks.md" }}#kvorumdisknearlyfull'
 
       # Where keys are evicted, a full store is the normal state.
       - alert: KvorumMemoryNearlyFull
@@ -254,6 +303,7 @@ groups:
           summary: The store of cluster {{ $labels.kvorum_cluster }} is nearly full
           description: '{{ $value | humanizePercentage }} of the limit is in use. A full store rejects writes.'
           runbook: src/docs/runbooks.md#kvorummemorynearlyfull
+          runbook_url: '{{ or $externalLabels.kvorum_runbooks "src/docs/runbooks.md" }}#kvorummemorynearlyfull'
 
       - alert: KvorumLastKeysAtRisk
         expr: >-
@@ -265,6 +315,7 @@ groups:
           summary: Cluster {{ $labels.kvorum_cluster }} may soon evict keys of the class last
           description: They take {{ $value | humanizePercentage }} of the room, and lose their protection above 50%.
           runbook: src/docs/runbooks.md#kvorumlastkeysatrisk
+          runbook_url: '{{ or $externalLabels.kvorum_runbooks "src/docs/runbooks.md" }}#kvorumlastkeysatrisk'
 
       # A node that replays its log counts old evictions again, and `increase` would report them. So this compares with
       # the highest count until 15 minutes ago, or with the first count of a younger cluster.
@@ -279,6 +330,7 @@ groups:
           summary: Cluster {{ $labels.kvorum_cluster }} evicted keys of the class last
           description: '{{ $value | humanize }} in 15 minutes. Jobs or locks may be lost.'
           runbook: src/docs/runbooks.md#kvorumlastkeysevicted
+          runbook_url: '{{ or $externalLabels.kvorum_runbooks "src/docs/runbooks.md" }}#kvorumlastkeysevicted'
 
       # Under `noeviction` the classes make no difference, and KvorumMemoryNearlyFull applies.
       - alert: KvorumNeverKeysNearLimit
@@ -291,6 +343,7 @@ groups:
           summary: Keys of the class never nearly fill cluster {{ $labels.kvorum_cluster }}
           description: They take {{ $value | humanizePercentage }} of the limit. At the limit, the store rejects writes.
           runbook: src/docs/runbooks.md#kvorumneverkeysnearlimit
+          runbook_url: '{{ or $externalLabels.kvorum_runbooks "src/docs/runbooks.md" }}#kvorumneverkeysnearlimit'
 
       - alert: KvorumSettingNotApplied
         expr: max by (namespace, kvorum_cluster, shard) (kvorum_settings_unapplied) == 1
@@ -300,6 +353,7 @@ groups:
           summary: Cluster {{ $labels.kvorum_cluster }} has not applied a setting or the admin's password
           description: The command `kvorum cluster status` names it and the reason.
           runbook: src/docs/runbooks.md#kvorumsettingnotapplied
+          runbook_url: '{{ or $externalLabels.kvorum_runbooks "src/docs/runbooks.md" }}#kvorumsettingnotapplied'
 
       - alert: KvorumClockOffset
         expr: max by (namespace, kvorum_cluster, shard, node) (abs(kvorum_clock_offset_seconds)) > 1
@@ -313,6 +367,7 @@ groups:
             is wrong
           description: It differs from cluster time by {{ $value | humanizeDuration }}.
           runbook: src/docs/runbooks.md#kvorumclockoffset
+          runbook_url: '{{ or $externalLabels.kvorum_runbooks "src/docs/runbooks.md" }}#kvorumclockoffset'
 
       - alert: KvorumFailedLogins
         expr: sum by (namespace, kvorum_cluster, shard) (increase(kvorum_logins_total{outcome="failed"}[10m])) > 30
@@ -322,6 +377,7 @@ groups:
           summary: Many logins to cluster {{ $labels.kvorum_cluster }} fail
           description: '{{ $value | humanize }} in 10 minutes. Someone may be guessing passwords.'
           runbook: src/docs/runbooks.md#kvorumfailedlogins
+          runbook_url: '{{ or $externalLabels.kvorum_runbooks "src/docs/runbooks.md" }}#kvorumfailedlogins'
 
       - alert: KvorumLoginsThrottled
         expr: sum by (namespace, kvorum_cluster, shard) (increase(kvorum_logins_total{outcome="throttled"}[10m])) > 0
@@ -331,9 +387,9 @@ groups:
           summary: Cluster {{ $labels.kvorum_cluster }} is throttling logins
           description: '{{ $value | humanize }} attempts in 10 minutes were rejected without a password check.'
           runbook: src/docs/runbooks.md#kvorumloginsthrottled
+          runbook_url: '{{ or $externalLabels.kvorum_runbooks "src/docs/runbooks.md" }}#kvorumloginsthrottled'
 
   - name: kvorum-upkeep
-    interval: 5m
     rules:
       - alert: KvorumCertificateExpires
         expr: >-
@@ -349,6 +405,7 @@ groups:
             expires soon
           description: It expires in {{ $value | humanizeDuration }}.
           runbook: src/docs/runbooks.md#kvorumcertificateexpires
+          runbook_url: '{{ or $externalLabels.kvorum_runbooks "src/docs/runbooks.md" }}#kvorumcertificateexpires'
 
       # A node forgets its last backup when it restarts, so the last week counts. A backup covers all shards, so only those
       # taken through shard 0 count. A schedule may miss two intervals, but at least five minutes, since scrapes lag. The
@@ -374,6 +431,7 @@ groups:
             {{ if $value }}It was taken {{ $value | humanizeDuration }} ago{{ else }}No scheduled backup has
             succeeded{{ end }}.
           runbook: src/docs/runbooks.md#kvorumbackuptooold
+          runbook_url: '{{ or $externalLabels.kvorum_runbooks "src/docs/runbooks.md" }}#kvorumbackuptooold'
 
       # A restored cluster waits up to 250 seconds before it takes the prefix over.
       - alert: KvorumBackupRejected
@@ -384,3 +442,4 @@ groups:
           summary: Cluster {{ $labels.kvorum_cluster }} uploads no backups
           description: The prefix in backup.url belongs to another cluster.
           runbook: src/docs/runbooks.md#kvorumbackuprejected
+          runbook_url: '{{ or $externalLabels.kvorum_runbooks "src/docs/runbooks.md" }}#kvorumbackuprejected'

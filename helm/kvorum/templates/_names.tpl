@@ -18,6 +18,11 @@
 {{ include "kvorum.fullname" . }}{{ with .Shard }}-shard-{{ . }}{{ end }}
 {{- end -}}
 
+{{/* The name of this release in dashboards and alerts. */}}
+{{- define "kvorum.deployment" -}}
+{{ .Release.Namespace }}/{{ include "kvorum.fullname" . }}
+{{- end -}}
+
 {{/* The number of shards. With --reuse-values an older release lacks the value. */}}
 {{- define "kvorum.shards" -}}
 {{ .Values.shards | default 1 | int }}

@@ -127,6 +127,8 @@ spec:
             - {name: KVORUM_SETTINGS_FILE, value: /etc/kvorum/settings.toml}
             - {name: KVORUM_FOLLOW_ADMIN_PASSWORD, value: "{{ $hasAdmin | empty | not }}"}
             - {name: KVORUM_QUORUM_WAIT_S, value: "{{ sub $grace $stopSeconds | max 0 }}"}
+            - {name: KVORUM_DEPLOYMENT, value: {{ include "kvorum.deployment" $root }}}
+            - {name: KVORUM_MACHINE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
             {{- /* These only seed a new cluster, so they come from the ConfigMap, where a change restarts no node. */}}
             {{- range list "eviction-rules" "redeliver-prefixes" "redeliver-pops" "announce-cluster" }}
             - name: KVORUM_{{ snakecase . | upper }}
@@ -304,6 +306,10 @@ spec:
 - {name: OTEL_TRACES_SAMPLER, value: parentbased_traceidratio}
 - {name: OTEL_TRACES_SAMPLER_ARG, value: {{ .sampleRatio | quote }}}
 - {name: OTEL_METRICS_EXPORTER, value: {{ .metrics | ternary "otlp" "none" }}}
+{{- /* A rate needs several samples in Grafana's window of a minute. */}}
+{{- if and .metrics (not (contains "OTEL_METRIC_EXPORT_INTERVAL" (toJson $.Values.extraEnv))) }}
+- {name: OTEL_METRIC_EXPORT_INTERVAL, value: "15000"}
+{{- end }}
 - {name: OTEL_RESOURCE_ATTRIBUTES, value: "k8s.namespace.name={{ $.Release.Namespace }},k8s.pod.name=$(POD_NAME)"}
 {{- end -}}
 {{- end -}}

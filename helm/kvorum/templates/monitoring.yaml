@@ -40,14 +40,37 @@ spec:
 {{- end }}
 {{- end }}
 
-{{/* The texts of the alerts have marks of their own (`$labels`), so the file goes in as it is. */}}
+{{/*
+The rules of files/rules.yaml. A release claims its clusters by the names of their members, which every image reports.
+Its alerts cover those, and any cluster that no other release claims. A claim counts for two hours longer, so that the
+other releases say nothing about one that was uninstalled.
+*/}}
 {{- define "kvorum.alerts" }}
 {{- if include "kvorum.wantsMonitoring" (list . .Values.alerts.enabled "PrometheusRule") }}
-{{- $groups := list }}
+{{- $own := include "kvorum.deployment" . }}
+{{- $names := printf "[^.]+[.]%s(-shard-[0-9]+)?-headless[.]%s[.]svc[.].+" (include "kvorum.fullname" .) .Release.Namespace }}
+{{- $nodes := printf "kvorum_node_info{name=~%q}" $names }}
+{{- $claim := dict "record" "kvorum_cluster:claimed:info" "labels" (dict "deployment" $own) }}
+{{- $_ := set $claim "expr" (printf "group by (kvorum_cluster) (last_over_time(%s[1h]))" $nodes) }}
+{{- $foreign := printf "last_over_time(%s{deployment!=%q}[2h])" $claim.record $own }}
+{{- $name := `{{ range printf "kvorum_cluster:deployment:info{kvorum_cluster=%q}" $labels.kvorum_cluster | query }}` }}
+{{- $groups := list (dict "name" "kvorum-release" "rules" (list $claim)) }}
 {{- range $group := (.Files.Get "files/rules.yaml" | fromYaml).groups }}
 {{- $rules := list }}
 {{- range $rule := $group.rules }}
-{{- if not (has $rule.alert $.Values.alerts.disabled) }}{{ $rules = append $rules $rule }}{{ end }}
+{{- if eq (toString .alert) "KvorumClusterDown" }}
+{{- $_ := set $rule "expr" (printf "absent(%s)" $nodes) }}
+{{- $_ := set .annotations "summary" (printf "%s: %s" $own .annotations.summary) }}
+{{- $_ := merge .labels (dict "namespace" $.Release.Namespace "deployment" $own) }}
+{{- else if .alert }}
+{{- $_ := set $rule "expr" (printf "(%s) unless on (kvorum_cluster) %s" .expr $foreign) }}
+{{- $_ := set .annotations "summary" (print $name "{{ .Labels.deployment }}: {{ end }}" .annotations.summary) }}
+{{- end }}
+{{- if .alert }}
+{{- $_ := mergeOverwrite .labels ($.Values.alerts.ruleLabels | default dict) }}
+{{- with $.Values.alerts.runbookUrl }}{{ $_ := set $rule.annotations "runbook_url" (printf "%s#%s" . (lower $rule.alert)) }}{{ end }}
+{{- end }}
+{{- if not (has .alert $.Values.alerts.disabled) }}{{ $rules = append $rules $rule }}{{ end }}
 {{- end }}
 {{- if $rules }}{{ $groups = append $groups (merge (dict "rules" $rules) $group) }}{{ end }}
 {{- end }}
