@@ -49,7 +49,7 @@ def relabel(expression: str, label: str, replacement: str, source: str = "", pat
 
 
 def names(series: str = "last_over_time(kvorum_node_info{cluster}[1h])") -> str:
-    """A series for each node, whose label `name` has its host without the domain. One that is down keeps it for an hour."""
+    """A series for each node, whose label `name` has its host without the domain. It lasts an hour after the node."""
     return relabel(f"topk by (node) (1, {series})", "name", "$1", "name", "([a-zA-Z][^.:]*)[.:].*")
 
 
@@ -81,8 +81,9 @@ def percentiles(buckets: str) -> dict[str, str]:
 
 def traffic(matcher: str, label: str, legend: str) -> dict[str, str]:
     """The bytes per second in both directions, by `label`."""
+    selector = f"{{cluster, {matcher}}}"
     return {
-        f"{legend} {direction}": f"sum by ({label}) (rate(kvorum_network_{direction}_bytes_total{{cluster, {matcher}}}[$rate]))"
+        f"{legend} {direction}": f"sum by ({label}) (rate(kvorum_network_{direction}_bytes_total{selector}[$rate]))"
         for direction in ("received", "sent")
     }
 
@@ -93,7 +94,7 @@ def scraped(expression: str) -> str:
 
 
 def or_down(expression: str, chosen: bool = False) -> str:
-    """Names the nodes, and gives the value DOWN to each member without metrics; with `chosen`, to the chosen nodes only.
+    """Names the nodes, and gives the value DOWN to each member without metrics, or to each `chosen` one.
 
     The leader lists the members. Without a leader, the nodes of the last hour count.
     """
@@ -111,7 +112,7 @@ def first_of(cases: Sequence[State | str], has_text: bool = False) -> tuple[str,
 
     A case is a state or an expression. With `has_text`, the series of a state has its text in the label `text`.
     """
-    lines = []
+    lines: list[str] = []
     states: dict[int, State] = {}
     for case in cases:
         comment = "The figure"
@@ -125,7 +126,7 @@ def first_of(cases: Sequence[State | str], has_text: bool = False) -> tuple[str,
 
 
 def clusters() -> str:
-    """A series for each cluster of the time range, with a label `text` such as `shop/kvorum, shard 1, cluster 5f3a9c01`.
+    """A series for each cluster of the time range, with a label `text` such as `shop, shard 1, cluster 5f3a9c01`.
 
     A cluster whose nodes know no deployment is named by its namespace.
     """

@@ -9,9 +9,13 @@ from grafana_foundation_sdk.models.dashboard import ValueMap, ValueMappingResult
 from panels import board, graph, tile, timeline
 from queries import BAD, GOOD, LEADERLESS, NO_METRICS, PLAIN, WARNING, State, percentiles
 
-UP = [ValueMap(options={"0": ValueMappingResult(text="Down", color=BAD), "1": ValueMappingResult(text="Up", color=GOOD)})]
+UP = [
+    ValueMap(options={"0": ValueMappingResult(text="Down", color=BAD), "1": ValueMappingResult(text="Up", color=GOOD)})
+]
 
-TO_SHARD = "/d/kvorum-overview?${datasource:queryparam}&var-cluster=${__field.labels.kvorum_cluster}&${__url_time_range}"
+TO_SHARD = (
+    "/d/kvorum-overview?${datasource:queryparam}&var-cluster=${__field.labels.kvorum_cluster}&${__url_time_range}"
+)
 
 # No label is common to the shards of a cluster, so these are the shards of its namespace that have no other deployment.
 SIBLINGS = """
@@ -25,7 +29,9 @@ def shard_tile(
 ) -> stat.Panel:
     """A shard without a leader learns of no change, so it cannot vouch for a good figure."""
     unless = LEADERLESS if GOOD in limits else (NO_METRICS,)
-    panel: stat.Panel = tile(title, description, f"max({metric}{{cluster}})", unit, limits, unless, [State("no shards")])
+    panel: stat.Panel = tile(
+        title, description, f"max({metric}{{cluster}})", unit, limits, unless, [State("no shards")]
+    )
     return panel
 
 
@@ -40,17 +46,26 @@ def dashboard() -> Dashboard:
     state = [
         shard_tile("Shard", "ID of the chosen shard.", "kvorum_shard_id"),
         shard_tile("Shards", "Number of shards.", "kvorum_shards"),
-        shard_tile("Detached", "1 if this shard waits to be readmitted.", "kvorum_shard_detached", limits=(GOOD, (1, BAD))),
-        shard_tile("Moves", "Running and planned moves of hash slots.", "kvorum_shard_moves_pending"),
-        shard_tile("Left to move", "Bytes that the moves still have to copy.", "kvorum_shard_move_remaining_bytes", "bytes"),
         shard_tile(
-            "Plan failed", "1 if the last rebalance or drain ended early.", "kvorum_shard_move_failed", limits=(GOOD, (1, WARNING))
+            "Detached", "1 if this shard waits to be readmitted.", "kvorum_shard_detached", limits=(GOOD, (1, BAD))
+        ),
+        shard_tile("Moves", "Running and planned moves of hash slots.", "kvorum_shard_moves_pending"),
+        shard_tile(
+            "Left to move", "Bytes that the moves still have to copy.", "kvorum_shard_move_remaining_bytes", "bytes"
+        ),
+        shard_tile(
+            "Plan failed",
+            "1 if the last rebalance or drain ended early.",
+            "kvorum_shard_move_failed",
+            limits=(GOOD, (1, WARNING)),
         ),
     ]
     balance = [
         by_shard("Keys by shard", "Keys in each shard.", "max", 'kvorum_keys{shard!=""}', "short"),
         by_shard("Memory by shard", "Accounted bytes in each shard.", "max", 'kvorum_store_bytes{shard!=""}', "bytes"),
-        by_shard("Hash slots by shard", "Hash slots of each shard, out of 16,384.", "max", "kvorum_shard_slots", "none"),
+        by_shard(
+            "Hash slots by shard", "Hash slots of each shard, out of 16,384.", "max", "kvorum_shard_slots", "none"
+        ),
     ]
     between = [
         timeline(
@@ -91,5 +106,7 @@ def dashboard() -> Dashboard:
         ),
     ]
     sections = [(None, state), ("Balance", balance), ("Between shards", between)]
-    built: Dashboard = board("kvorum-shards", "Shards", "Balance, moves and requests between shards.", sections, nodes=False)
+    built: Dashboard = board(
+        "kvorum-shards", "Shards", "Balance, moves and requests between shards.", sections, nodes=False
+    )
     return built

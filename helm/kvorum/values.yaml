@@ -286,7 +286,8 @@ scaling:
   leave: true
 
 lifecycle:
-  # Time that a node waits until it is safe to stop, in seconds. While its stop would cost the quorum, it waits longer, unless this is 0
+  # Time that a node waits until it is safe to stop, in seconds. While its stop would cost the quorum, it waits longer,
+  # unless this is 0
   # @schema {"minimum": 0}
   waitSeconds: 30
   # Time that a stopping node keeps accepting requests, in seconds

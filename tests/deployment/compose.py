@@ -127,7 +127,8 @@ def check_paths_of_metrics():
     """Goal: the bundled Prometheus either scrapes the nodes or receives their metrics, and never does both."""
     bundled, own = "http://kvorum-prometheus:9090/api/v1/otlp/v1/metrics", "https://own.example/v1/metrics"
     for variables, endpoint in (("", ""), ("KVORUM_METRICS=otlp", bundled), (f"KVORUM_METRICS_ENDPOINT={own}", own)):
-        for services, name in ((checkout(variables), "prometheus"), (included(variables, ["monitoring"]), "kvorum-prometheus")):
+        projects = {"prometheus": checkout(variables), "kvorum-prometheus": included(variables, ["monitoring"])}
+        for name, services in projects.items():
             node, prometheus = services["kvorum-2"]["environment"], services[name]
             assert node["OTEL_EXPORTER_OTLP_METRICS_ENDPOINT"] == endpoint
             assert ("otlp" in node["OTEL_METRICS_EXPORTER"]) == bool(endpoint)

@@ -45,7 +45,9 @@ class Victoria(Store):
         self.address, self.started = f"127.0.0.1:{free_port()}", int(time.time())
         url = f"http://{self.address}"
         store = [f"-httpListenAddr={self.address}", f"-search.maxLookback={LOOKBACK}", "-search.latencyOffset=1s"]
-        self.process = subprocess.Popen(["victoria-metrics", "-loggerLevel=ERROR", "-search.disableCache", *store], cwd=directory)
+        self.process = subprocess.Popen(
+            ["victoria-metrics", "-loggerLevel=ERROR", "-search.disableCache", *store], cwd=directory
+        )
         eventually("VictoriaMetrics", self.is_ready)
         alerts = [f"-datasource.url={url}", f"-remoteWrite.url={url}", "-notifier.blackhole", "-rule=rules.yaml"]
         alerts += [f"-httpListenAddr=127.0.0.1:{free_port()}", "-evaluationInterval=3s", "-rule.evalDelay=2s"]
@@ -91,7 +93,9 @@ def roles_after(store, cluster, killed_at):
     eventually("that time", lambda: time.time() > now + 2)
     board = Dashboard(DASHBOARDS / "kvorum-overview.json", store, now, cluster=cluster)
     (panel,) = (panel for panel in board.panels if panel["title"] == "Roles")
-    return sorted(display(panel["fieldConfig"]["defaults"], one.points[now]).text for one in board.series(panel["targets"][0]))
+    return sorted(
+        display(panel["fieldConfig"]["defaults"], one.points[now]).text for one in board.series(panel["targets"][0])
+    )
 
 
 def check(store, first, second):
@@ -121,10 +125,13 @@ def check(store, first, second):
     store.await_alerts()
     # The series from before the second shard lack its label, and last as long as those of a dead node.
     eventually("one series for each node", lambda: len(store.present("kvorum_uptime_seconds")) == 4)
-    texts = [text.split(", cluster ")[0] for text, _ in boards(store, cluster, int(time.time()) - 2)[0].options["cluster"]]
+    texts = [
+        text.split(", cluster ")[0] for text, _ in boards(store, cluster, int(time.time()) - 2)[0].options["cluster"]
+    ]
     assert texts == ["shop, shard 0", "shop, shard 1"], texts
 
-    (leader,) = store.present(f'kvorum_node_info{{kvorum_cluster="{cluster}"}} and on (kvorum_cluster, node) kvorum_raft_is_leader == 1')
+    leads = f'kvorum_raft_is_leader{{kvorum_cluster="{cluster}"}} == 1'
+    (leader,) = store.present(f"kvorum_node_info and on (kvorum_cluster, node) {leads}")
     first.kill(first.peers.index(int(leader["metric"]["name"].split(":")[1])))
     roles = roles_after(store, cluster, time.time())
     assert roles == ["Down", "Follower", "Leader"], roles

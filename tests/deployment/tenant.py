@@ -119,12 +119,16 @@ def test_the_subchart_example():
     for release, alias in (("shop", "kvorum"), ("shop-review-feature-checkout-flow-1234-and-more", "redis")):
         with tempfile.TemporaryDirectory() as scratch:
             parent = pathlib.Path(scratch)
-            about = "apiVersion: v2\nname: shop\nversion: 1.0.0\n" + dependency.replace("{name", f"{{alias: {alias}, name")
+            about = "apiVersion: v2\nname: shop\nversion: 1.0.0\n" + dependency.replace(
+                "{name", f"{{alias: {alias}, name"
+            )
             (parent / "Chart.yaml").write_text(about)
             (parent / "values.yaml").write_text(values.replace("kvorum:", f"{alias}:"))
             (parent / "templates").mkdir()
             text = textwrap.indent(variables.replace("Subcharts.kvorum", f"Subcharts.{alias}"), "  ")
-            (parent / "templates/app.yaml").write_text("apiVersion: v1\nkind: App\nmetadata: {name: app}\nspec:\n" + text)
+            (parent / "templates/app.yaml").write_text(
+                "apiVersion: v1\nkind: App\nmetadata: {name: app}\nspec:\n" + text
+            )
             subprocess.run(["helm", "dependency", "update", parent], check=True, capture_output=True)
             given = merged(SOUND, {"auth": {"users": {"default": {"password": "from-the-values"}}}})
             parts = filter(None, yaml.safe_load_all(helm("template", release, parent, values={alias: given})))

@@ -1,4 +1,4 @@
-"""Tests that must pass under Helm and under GitOps alike. They follow one release, in order, beside a writing client."""
+"""Tests that must pass under Helm and under GitOps alike. They follow one release, beside a writing client."""
 
 import json
 import re
@@ -76,7 +76,8 @@ def test_a_rotated_secret_and_a_new_limit(release, step):
             release.test()
             assert release.settings()["max_bytes"] == 300 << 20
         release.await_settings(max_bytes=300 << 20)
-        eventually("the new password", lambda: "user-password" in release.kubectl("logs", "--tail=-1", "-l", "kvorum-pool"))
+        logs = ("logs", "--tail=-1", "--selector=kvorum-pool")
+        eventually("the new password", lambda: "user-password" in release.kubectl(*logs))
     assert logs_in(release, "the-second-password") and not logs_in(release, "the-first-password")
     assert (release.uids(), pods_started(release)) == before
 
@@ -132,7 +133,7 @@ def test_an_upgrade_may_evict(release):
 
 
 def test_a_cache_that_has_lost_its_majority(release):
-    """Goal: the survivor keeps its data, the log names the step, and the command of the manual starts the cache again."""
+    """Goal: the survivor keeps its data, the log names the step, and the manual's command starts the cache again."""
     release.install(**SECRETS, persistence={"enabled": False})
     release.run(0, "set", "cached", "value")
     force(release, 0, 1)

@@ -151,7 +151,7 @@ def test_restore_and_upgrade(shop, manual, nodes, bucket):
 
 
 def test_a_rejected_login(shop, manual, nodes):
-    """Goal: if the admin has another password, an upgrade with a job prints the rejection and the command that cures it."""
+    """Goal: if the admin has another password, an upgrade with a job prints the rejection and the cure."""
     nodes.run(0, "user", "passwd", "admin", "--password-file", "/secrets/users/reports.password")
     deploy(shop)
     with pytest.raises(RuntimeError, match="(?s)kvorum user passwd admin.*user-passwd.*Failed"):

@@ -1,4 +1,4 @@
-# Prometheus rules: recording rules and alerts. compose.yaml loads this file as it is, and the Helm chart adapts it to its release.
+# Recording rules and alerts. compose.yaml loads this file as it is, and the Helm chart adapts it to its release.
 #
 # The rules use only labels that the nodes set, so they work whether metrics are scraped or pushed. They keep `namespace`
 # where Prometheus adds it. Each shard has its own `kvorum_cluster`, so every rule applies to one shard. A cluster gets the

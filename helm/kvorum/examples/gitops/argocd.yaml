@@ -1,4 +1,5 @@
-# Kvorum under Argo CD. Set your own repository and image, and create the two Secrets first: see src/docs/kubernetes_gitops.md.
+# Kvorum under Argo CD. Set your own repository and image, and create the two Secrets first:
+# see src/docs/kubernetes_gitops.md.
 apiVersion: argoproj.io/v1alpha1
 kind: Application
 metadata:
