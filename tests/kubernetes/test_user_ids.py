@@ -2,7 +2,7 @@
 
 import pytest
 
-from manual import Manual
+from cluster import eventually
 
 pytestmark = pytest.mark.short
 
@@ -17,11 +17,9 @@ def test_nodes_and_jobs_run(release):
     release.kubectl("wait", "--for=condition=Complete", "job/now", "--timeout=120s")
 
 
-def test_the_admin_password_rotates(release, namespace, tmp_path):
-    """Goal: after a change of the Secret alone, Helm names the command that completes the rotation."""
+def test_the_admin_password_rotates(release):
+    """Goal: a change of the Secret alone is enough. The test logs in with the new password."""
     release.change_secret(f"{release.name}-admin", "/secrets/admin", {"password": "the-next-password"})
-    with pytest.raises(RuntimeError, match=r"(?s)kvorum user passwd admin.*user-passwd.*Failed"):
-        release.upgrade()
-    Manual(tmp_path, namespace).run("user passwd")
-    release.upgrade()
+    logs = ("logs", "--tail=-1", "--selector=kvorum-pool")
+    eventually("the new password", lambda: "user-password" in release.kubectl(*logs))
     release.test()
