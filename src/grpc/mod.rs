@@ -28,8 +28,8 @@ mod reflection;
 mod replies;
 mod requests;
 mod response;
-#[rustfmt::skip]
 mod span;
+#[rustfmt::skip]
 mod stats;
 
 pub(crate) use endpoint::{Config, Grpc};

@@ -3,7 +3,8 @@
 #![allow(unreachable_pub, reason = "generated")]
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct StatsRequest {}
+pub struct StatsRequest {
+}
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct StatsResponse {
     #[prost(uint64, tag = "1")]
