@@ -30,7 +30,7 @@ pub(super) struct Opened {
     pub(super) is_new: bool,
     /// Whether a first start begins with a backup, if there is one.
     pub(super) may_restore: bool,
-    /// What the last run has applied of the files that it followed.
+    /// The parts of the followed files that the last run has applied.
     pub(super) followed: Record,
     /// With the data directory that is in use.
     pub(super) setup: Setup,

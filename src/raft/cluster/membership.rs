@@ -88,7 +88,7 @@ pub(crate) struct Members {
     pub(crate) sync_latency: SyncLatency,
     /// Whether this node has started beside files of Redis that it has neither written nor loaded.
     pub(crate) has_foreign_files: AtomicBool,
-    /// What this member has not applied of the files that it follows, and why.
+    /// The parts of its followed files that this member has not applied, with the reasons.
     pub(crate) unapplied: Mutex<Option<String>>,
     /// The wall clock of this node minus cluster time, as last measured.
     pub(crate) clock_offset_ms: AtomicI64,

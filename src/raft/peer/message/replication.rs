@@ -205,7 +205,7 @@ pub(crate) struct Report {
     /// Its wall clock minus cluster time.
     #[prost(sint64, tag = "21")]
     pub(crate) clock_offset_ms: i64,
-    /// What it has not applied of the files that it follows, and why.
+    /// The parts of its followed files that it has not applied, with the reasons.
     #[prost(string, optional, tag = "22")]
     pub(crate) unapplied: Option<String>,
 }
