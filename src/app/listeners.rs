@@ -82,7 +82,7 @@ async fn bind_http(config: &Config, gate: &Gate, tasks: &Tasks) -> Result<Server
 
 /// Lets the dashboard's console run the commands that the Redis front-end answers by itself, and scripts call INFO.
 fn node_commands(loopback: Arc<resp::Loopback>) -> ui::NodeCommands {
-    loopback.serve_scripts();
+    loopback.register();
     Box::new(move |caller, database, requests| {
         let loopback = Arc::clone(&loopback);
         Box::pin(async move { loopback.run(&caller, database, &requests).await })

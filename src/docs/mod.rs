@@ -173,5 +173,8 @@ pub mod tuning {}
 #[cfg_attr(doc, doc = include_str!("links.txt"), doc = include_str!("upgrade.md"))]
 pub mod upgrade {}
 
+#[cfg_attr(doc, doc = include_str!("links.txt"), doc = include_str!("upstash.md"))]
+pub mod upstash {}
+
 #[cfg_attr(doc, doc = include_str!("links.txt"), doc = include_str!("watch.md"))]
 pub mod watch {}

@@ -8,7 +8,7 @@
 //! ```
 //!
 //! Invariants: every answer that is not a success is `application/problem+json` with a stable `code`, also for
-//! unknown paths and methods; an error of a write says whether it may have been applied; a body is never held in
+//! unknown paths and methods, but not in `upstash`; an error of a write says whether it may have been applied; a body is never held in
 //! memory beyond the limits, and a write begins only when its body has arrived whole.
 //!
 //! One plain `GET` of a key allocates here: the key, the header map of the answer (two), ETag and version (one each),
@@ -23,6 +23,7 @@ mod documents;
 mod openapi;
 mod probe;
 mod server;
+mod upstash;
 
 #[cfg(test)]
 mod tests;

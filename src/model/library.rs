@@ -22,6 +22,9 @@ const FUNCTION_BYTES: usize = 64;
 /// The flags in the order of their bits, which is the order in which Redis lists them.
 const FLAGS: [&str; 5] = ["no-writes", "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys"];
 
+/// Upstash's flag for scripts that may run side by side. It has no effect here, and is not stored.
+pub(crate) const KEY_LOCKING_FLAG: &str = "allow-key-locking";
+
 /// A loaded library.
 #[derive(Clone, PartialEq, Eq)]
 pub(crate) struct Library {
@@ -119,6 +122,9 @@ impl Declaration {
 impl FunctionFlags {
     /// Adds the flag of this name. `None` if there is no such flag.
     pub(crate) fn with(self, name: &[u8]) -> Option<FunctionFlags> {
+        if name.eq_ignore_ascii_case(KEY_LOCKING_FLAG.as_bytes()) {
+            return Some(self);
+        }
         let bit = FLAGS.iter().position(|flag| flag.as_bytes().eq_ignore_ascii_case(name))?;
         Some(FunctionFlags(self.0 | 1 << bit))
     }

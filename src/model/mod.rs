@@ -57,7 +57,7 @@ pub(crate) use event::{Bookmark, Cause, InvalidPosition, Position};
 pub(crate) use fields::{decode_deadline, encode_deadlines, shift_deadlines};
 pub use ids::{Level, NodeId, Recency, Slot, Version};
 pub use key::{Key, KeyError};
-pub(crate) use library::{Declaration, FunctionFlags, Library, LibraryChange};
+pub(crate) use library::{Declaration, FunctionFlags, KEY_LOCKING_FLAG, Library, LibraryChange};
 pub(crate) use message::{Message, Notifications, Scope, Signal};
 pub(crate) use mutation::{Base, Edit, Element, Mutation, Patch, Premises, Round};
 pub use outcome::{FailedCheck, Outcome, Reason};

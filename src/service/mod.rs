@@ -69,7 +69,9 @@ pub(crate) use error::Rejection;
 pub use error::{Applied, Error};
 pub(crate) use execute::Executed;
 pub use execute::{Draft, Edit, Edited, Held};
-pub(crate) use gate::{Bodies, Chunk, ClusterPoint, ClusterStats, StatsScope, TooSlow};
+pub(crate) use gate::{
+    Bodies, Chunk, ClusterPoint, ClusterStats, RedisSessions, SessionCommands, StatsScope, TooSlow,
+};
 pub use gate::{Gate, ReadExpiry};
 pub(crate) use keys::{CollectionEntry, Content, Search};
 pub(crate) use keys::{DeletePrefix, PrefixDeleted, Traced};

@@ -37,7 +37,15 @@ SHOWN = {
     "getAnalysis": '"prefix": "example:"',
     "watch": "event: progress",
     "getChanges": '"position"',
+    "upstashCommand": '"result": "OK"',
+    "upstashPipeline": '"result": 2',
+    "upstashTransaction": '"result": 2',
+    "upstashSubscribe": "data: subscribe,example:news,1",
+    "upstashPsubscribe": "data: psubscribe,example:*,1",
 }
+
+# The groups of the operations on keys.
+KEY_GROUPS = ("Keys", "Upstash")
 
 # The operations on keys that ask first.
 DELETIONS = ("clearKeys", "prefixDelete")
@@ -201,7 +209,7 @@ def check_keys(page, url, operations):
     """Each operation on keys succeeds with its defaults, shows its result as text, and leaves other keys alone."""
     urllib.request.urlopen(urllib.request.Request(f"{url}/v1/kv/greeting", b"mine", method="PUT"), timeout=PATIENCE_S).close()
     for operation_id, (_, group) in operations.items():
-        if group != "Keys" or operation_id in DELETIONS:
+        if group not in KEY_GROUPS or operation_id in DELETIONS:
             continue
         block = try_out(page, operation_id)
         status, shown = answer(page, block, operation_id)
@@ -226,7 +234,7 @@ def check_accidents(page, url, operations):
     """No other write is sent unless the user types something or confirms it."""
     before = sent(page)
     for operation_id, (method, group) in operations.items():
-        if method == "get" or operation_id == "login" or (group == "Keys" and operation_id not in DELETIONS):
+        if method == "get" or operation_id == "login" or (group in KEY_GROUPS and operation_id not in DELETIONS):
             continue
         block = try_out(page, operation_id)
         page.run(f"{block}.querySelector('.execute').click()")

@@ -42,8 +42,18 @@ impl Events {
         path: &str,
         headers: &[(&str, &str)],
     ) -> io::Result<Result<Events, Response>> {
+        Events::request(address, "GET", path, headers)
+    }
+
+    /// As [`Events::try_open`], with any method.
+    pub fn request(
+        address: SocketAddr,
+        method: &str,
+        path: &str,
+        headers: &[(&str, &str)],
+    ) -> io::Result<Result<Events, Response>> {
         let mut connection = Connection::try_open(address).ok_or(io::ErrorKind::ConnectionRefused)?;
-        connection.request("GET", path, headers, b"").ok_or(io::ErrorKind::BrokenPipe)?;
+        connection.request(method, path, headers, b"").ok_or(io::ErrorKind::BrokenPipe)?;
         let head = connection.head().ok_or(io::ErrorKind::UnexpectedEof)?;
         if head.status != 200 {
             return Ok(Err(connection.with_body(head, false).ok_or(io::ErrorKind::UnexpectedEof)?));

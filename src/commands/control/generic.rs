@@ -17,7 +17,7 @@ pub(crate) const COMMANDS: Family = Family::new("generic", &[
         .summary("Lists the subcommands").control(Control::Help),
     row("randomkey", 1, "", "1.0.0", "readonly keyspace random")
         .summary("Returns a random key").routed("all_shards", "special").control(Control::Randomkey).on_leader(search::random),
-    row("scan", -2, "cursor [MATCH pattern] [COUNT count] [TYPE type]", "2.8.0", "readonly keyspace random")
+    row("scan", -2, "cursor [MATCH pattern] [COUNT count] [TYPE type] [WITHTYPE]", "2.8.0", "readonly keyspace random")
         .summary("Iterates over the keys").routed("special", "special").control(Control::Scan).on_leader(search::scan),
     row("wait", 3, "numreplicas timeout", "3.0.0", "connection")
         .summary("Returns the number of other members that have persisted the last write").routed("all_shards", "agg_min").control(Control::Wait).on_leader(wait),

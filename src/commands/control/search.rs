@@ -10,6 +10,9 @@ use crate::store::{KeyScan, View};
 /// The memory of a key that a search opens, beside its bytes.
 const OPENED_BYTES: usize = 256;
 
+/// Keys with their types.
+type Found = Vec<(Key, Kind)>;
+
 /// The arguments of SCAN.
 #[derive(Clone, Copy)]
 pub(crate) struct ScanOptions<'a> {
@@ -18,11 +21,13 @@ pub(crate) struct ScanOptions<'a> {
     pub(crate) count: usize,
     /// `Some(None)` is an unknown type, which no key has.
     kind: Option<Option<Kind>>,
+    /// WITHTYPE, an option of Upstash: the type of each key follows its name.
+    with_type: bool,
 }
 
 impl<'a> ScanOptions<'a> {
     const ALL: ScanOptions<'static> =
-        ScanOptions { cursor: 0, pattern: b"*", count: MAX_SCAN_ITEMS, kind: None };
+        ScanOptions { cursor: 0, pattern: b"*", count: MAX_SCAN_ITEMS, kind: None, with_type: false };
 
     pub(crate) fn parse(request: &Request<'a>) -> Result<ScanOptions<'a>, Failure> {
         let cursor: Option<u64> = str::from_utf8(request.word(1)).ok().and_then(|text| text.parse().ok());
@@ -37,6 +42,8 @@ impl<'a> ScanOptions<'a> {
                 options.count = usize::try_from(count).unwrap_or(usize::MAX).min(MAX_SCAN_ITEMS);
             } else if args.option("TYPE", 1) {
                 options.kind = Some(Kind::named(args.word()?));
+            } else if args.option("WITHTYPE", 0) {
+                options.with_type = true;
             } else {
                 return Err(Failure::SYNTAX);
             }
@@ -47,6 +54,23 @@ impl<'a> ScanOptions<'a> {
     pub(crate) fn wants(&self, kind: Kind) -> bool {
         self.kind.is_none_or(|wanted| wanted == Some(kind))
     }
+
+    /// Writes the reply to SCAN.
+    pub(crate) fn write_page(&self, found: &[(Key, Kind)], cursor: Option<u64>, output: &mut Output) {
+        output.array(2);
+        output.bulk(cursor.unwrap_or(0).to_string().as_bytes());
+        self.write_keys(found, output);
+    }
+
+    fn write_keys(&self, found: &[(Key, Kind)], output: &mut Output) {
+        output.array(if self.with_type { 2 * found.len() } else { found.len() });
+        for (key, kind) in found {
+            output.bulk(key.as_bytes());
+            if self.with_type {
+                output.bulk(kind.name().as_bytes());
+            }
+        }
+    }
 }
 
 pub(super) fn keys(
@@ -56,7 +80,7 @@ pub(super) fn keys(
     output: &mut Output,
 ) -> Result<(), Failure> {
     let options = ScanOptions { pattern: request.word(1), ..ScanOptions::ALL };
-    write(&collect(request.database, options, usize::MAX, (view, leader))?, output);
+    options.write_keys(&collect(request.database, options, usize::MAX, (view, leader))?, output);
     Ok(())
 }
 
@@ -66,10 +90,9 @@ pub(super) fn scan(
     leader: &Leader<'_>,
     output: &mut Output,
 ) -> Result<(), Failure> {
-    let (found, cursor) = page(request.database, ScanOptions::parse(request)?, view, leader)?;
-    output.array(2);
-    output.bulk(cursor.unwrap_or(0).to_string().as_bytes());
-    write(&found, output);
+    let options = ScanOptions::parse(request)?;
+    let (found, cursor) = page(request.database, options, view, leader)?;
+    options.write_page(&found, cursor, output);
     Ok(())
 }
 
@@ -84,7 +107,7 @@ pub(super) fn random(
     let found =
         collect(request.database, ScanOptions { count: SAMPLE, ..ScanOptions::ALL }, 1, (view, leader))?;
     let luck = getrandom::u32().map_err(|_| Failure::INTERNAL)? as usize;
-    output.bulk_or_null(found.get(luck % found.len().max(1)).map(Key::as_bytes));
+    output.bulk_or_null(found.get(luck % found.len().max(1)).map(|(key, _)| key.as_bytes()));
     Ok(())
 }
 
@@ -94,7 +117,7 @@ fn collect(
     mut options: ScanOptions<'_>,
     enough: usize,
     (view, leader): (&mut View<'_>, &Leader<'_>),
-) -> Result<Vec<Key>, Failure> {
+) -> Result<Found, Failure> {
     let mut all = Vec::new();
     while all.len() < enough && leader.watchdog.check().is_ok() {
         let (found, cursor) = page(database, options, view, leader)?;
@@ -111,7 +134,7 @@ fn page(
     options: ScanOptions<'_>,
     view: &mut View<'_>,
     leader: &Leader<'_>,
-) -> Result<(Vec<Key>, Option<u64>), Failure> {
+) -> Result<(Found, Option<u64>), Failure> {
     view.locate_all(database, glob::prefix(options.pattern))?;
     let prefix = glob::prefix(options.pattern).to_vec().into();
     let stored = view.stored_database(database);
@@ -129,15 +152,9 @@ fn page(
         view.spend((options.pattern.len() * name.len() / OPENED_BYTES) as u64)?;
         if view.rights().on_key(Access::Read, name).is_ok() && glob::matches(options.pattern, name) {
             view.spend((OPENED_BYTES + name.len()) as u64)?;
-            if view.peek(&key)?.is_some_and(|entry| options.wants(entry.kind())) {
-                found.push(key);
-            }
+            let kind = view.peek(&key)?.map(|entry| entry.kind()).filter(|kind| options.wants(*kind));
+            found.extend(kind.map(|kind| (key, kind)));
         }
     }
     Ok((found, listing.cursor))
-}
-
-fn write(keys: &[Key], output: &mut Output) {
-    output.array(keys.len());
-    keys.iter().for_each(|key| output.bulk(key.as_bytes()));
 }

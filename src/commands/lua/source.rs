@@ -3,8 +3,8 @@
 use std::borrow::Cow;
 
 use crate::commands::protocol::{Failure, split_words};
-use crate::model::Library;
 use crate::model::limits::MAX_SCRIPT_BYTES;
+use crate::model::{KEY_LOCKING_FLAG, Library};
 
 /// The parser cannot be interrupted, and its time is quadratic in the length of a chain of these words.
 const JUMP_WORDS: [&[u8]; 4] = [b"and", b"or", b"elseif", b"break"];
@@ -40,7 +40,7 @@ pub(crate) fn header(source: &[u8]) -> Result<Header, Failure> {
             match flag {
                 "no-writes" => header.no_writes = true,
                 "allow-oom" => header.allow_oom = true,
-                "allow-stale" | "no-cluster" | "allow-cross-slot-keys" => {}
+                "allow-stale" | "no-cluster" | "allow-cross-slot-keys" | KEY_LOCKING_FLAG => {}
                 _ => return Err(Failure::new(format!("ERR Unexpected flag in script shebang: {flag}"))),
             }
         }

@@ -118,3 +118,36 @@ pub(crate) enum Control {
     Watch,
     Why,
 }
+
+impl Control {
+    /// Whether the command makes sense only on a connection that outlasts it.
+    pub(crate) fn needs_connection(self) -> bool {
+        use Control::*;
+        let is_of_client = matches!(
+            self,
+            ClientCaching
+                | ClientCapa
+                | ClientConsistency
+                | ClientEviction
+                | ClientGetname
+                | ClientGetredir
+                | ClientId
+                | ClientInfo
+                | ClientNoEvict
+                | ClientNoTouch
+                | ClientReply
+                | ClientSetinfo
+                | ClientSetname
+                | ClientTracking
+                | ClientTrackinginfo
+        );
+        let is_of_transaction = matches!(self, Multi | Exec | Discard | Watch | Unwatch);
+        let streams = matches!(self, Subscribe(_) | Unsubscribe(_) | Monitor | Replconf | Sync);
+        let sets_up = matches!(self, Auth | Hello | Ok | Readonly | Readwrite | Reset);
+        is_of_client
+            || is_of_transaction
+            || streams
+            || sets_up
+            || matches!(self, Quit | Shutdown | Wait | Waitaof)
+    }
+}

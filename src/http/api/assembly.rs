@@ -14,13 +14,27 @@ use super::many::Many;
 use super::node::Node;
 use super::probes::Probes;
 use super::shards::Shards;
+use super::upstash::Upstash;
 use super::users::Users;
 use super::watch::Watches;
 use crate::service::{Consistency, Gate};
 
 /// Every operation of one node.
-pub(crate) type Api =
-    (Keys, Deadlines, Many, Watches, Cluster, Shards, Eviction, Accounts, Users, Node, Backups, Probes);
+pub(crate) type Api = (
+    Keys,
+    Deadlines,
+    Many,
+    Watches,
+    Upstash,
+    Cluster,
+    Shards,
+    Eviction,
+    Accounts,
+    Users,
+    Node,
+    Backups,
+    Probes,
+);
 
 /// The operations on the service behind `gate`.
 pub(crate) fn api(gate: Arc<Gate>, default_consistency: Consistency, body_timeout: Duration) -> Api {
@@ -31,6 +45,7 @@ pub(crate) fn api(gate: Arc<Gate>, default_consistency: Consistency, body_timeou
         Deadlines(context()),
         Many(context()),
         Watches(context()),
+        Upstash(context()),
         Cluster(context()),
         Shards(context()),
         Eviction(context()),

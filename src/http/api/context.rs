@@ -13,6 +13,8 @@ use crate::service::{Consistency, Error, Gate, Kv, Requester};
 pub(super) enum Group {
     /// Read, write and expire keys.
     Keys,
+    /// Redis commands in the REST protocol of the Upstash SDKs. The token may be the password of the user `default`.
+    Upstash,
     /// Membership, leadership, settings and feature level.
     Cluster,
     /// Login, sessions and API tokens.

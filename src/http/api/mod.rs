@@ -13,6 +13,7 @@ mod node;
 pub(super) mod operations;
 mod probes;
 mod shards;
+mod upstash;
 mod users;
 mod watch;
 

@@ -8,7 +8,8 @@ use poem_openapi::registry::{
 };
 use poem_openapi::types::Type;
 
-use crate::http::codec::{PROBLEM, Problem, Refusal, status};
+use crate::http::codec::{JSON, PROBLEM, Problem, Refusal, status};
+use crate::http::upstash::ErrorBody;
 use crate::service::{Code, Error};
 
 /// One operation of the API.
@@ -113,6 +114,26 @@ operations! {
     RunCommand, "runCommand", true,
         [InvalidArgument, Unauthenticated, BodyTooLarge, UnsupportedMediaType, RequestTimeout, NotAcceptable,
          OutOfMemory, OutOfDisk, Conflict, WrongType, CrossSlot, NoLeader, Overloaded, Unavailable, UnknownOutcome];
+    /// Runs a command of Upstash's protocol.
+    UpstashCommand, "upstashCommand", true,
+        [InvalidArgument, Unauthenticated, BodyTooLarge, UnsupportedMediaType, RequestTimeout, RateLimited, NoLeader,
+         Overloaded, Unavailable, UnknownOutcome];
+    /// Runs a pipeline.
+    UpstashPipeline, "upstashPipeline", true,
+        [InvalidArgument, Unauthenticated, BodyTooLarge, UnsupportedMediaType, RequestTimeout, RateLimited, NoLeader,
+         Overloaded, Unavailable];
+    /// Runs a transaction.
+    UpstashTransaction, "upstashTransaction", true,
+        [InvalidArgument, Unauthenticated, BodyTooLarge, UnsupportedMediaType, RequestTimeout, RateLimited, NoLeader,
+         Overloaded, Unavailable, UnknownOutcome];
+    /// Subscribes to a channel.
+    UpstashSubscribe, "upstashSubscribe", false,
+        [InvalidArgument, Unauthenticated, BodyTooLarge, UnsupportedMediaType, RequestTimeout, RateLimited, NoLeader,
+         Overloaded, Unavailable];
+    /// Subscribes to a pattern.
+    UpstashPsubscribe, "upstashPsubscribe", false,
+        [InvalidArgument, Unauthenticated, BodyTooLarge, UnsupportedMediaType, RequestTimeout, RateLimited, NoLeader,
+         Overloaded, Unavailable];
     /// Reports figures of the node.
     GetStats, "getStats", false, [InvalidArgument, Unauthenticated, Unavailable];
     /// Compacts the log.
@@ -263,6 +284,11 @@ operations! {
     GetReadiness, "getReadiness", false, [InvalidArgument, Unavailable];
 }
 
+/// Whether an operation belongs to Upstash's protocol, which has its own logins and errors.
+pub(crate) fn is_upstash(id: &str) -> bool {
+    id.starts_with("upstash")
+}
+
 /// A refusal by one operation.
 pub(super) struct Failure<O>(Refusal, PhantomData<O>);
 
@@ -290,15 +316,19 @@ impl<O: Operation> ApiResponse for Failure<O> {
         let mut statuses: Vec<u16> = O::CODES.iter().map(|code| status(*code).as_u16()).collect();
         statuses.sort_unstable();
         statuses.dedup();
-        MetaResponses { responses: statuses.into_iter().map(response).collect() }
+        MetaResponses {
+            responses: statuses.into_iter().map(|status| response(status, is_upstash(O::ID))).collect(),
+        }
     }
 
     fn register(registry: &mut Registry) {
-        Problem::register(registry);
+        if is_upstash(O::ID) { ErrorBody::register(registry) } else { Problem::register(registry) }
     }
 }
 
-fn response(status: u16) -> MetaResponse {
+fn response(status: u16, is_upstash: bool) -> MetaResponse {
+    let (content_type, schema) =
+        if is_upstash { (JSON, ErrorBody::schema_ref()) } else { (PROBLEM, Problem::schema_ref()) };
     let retry_after = MetaHeader {
         name: "Retry-After".to_owned(),
         description: Some("Seconds to wait before retrying.".to_owned()),
@@ -311,7 +341,7 @@ fn response(status: u16) -> MetaResponse {
         description: "",
         status: Some(status),
         status_range: None,
-        content: vec![MetaMediaType { content_type: PROBLEM, schema: Problem::schema_ref() }],
+        content: vec![MetaMediaType { content_type, schema }],
         headers: if matches!(status, 429 | 503) { vec![retry_after] } else { Vec::new() },
     }
 }

@@ -24,7 +24,7 @@ pub(super) fn parsed_bytes(coding: Coding, body: &[u8]) -> Result<usize, Refusal
 }
 
 /// Every element but the first follows a bracket, a comma or a colon.
-fn json_elements(body: &[u8]) -> usize {
+pub(crate) fn json_elements(body: &[u8]) -> usize {
     let mut elements = 1;
     let mut is_text = false;
     let mut bytes = body.iter();

@@ -50,7 +50,7 @@ pub(crate) struct Incoming {
     /// Whether it may wait for memory. Over HTTP/2 it would fill the window that all requests of the connection share.
     may_wait: bool,
     watch: Option<Arc<Watch>>,
-    pub(super) share: Option<Arc<Share>>,
+    pub(crate) share: Option<Arc<Share>>,
 }
 
 impl Incoming {

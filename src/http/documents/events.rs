@@ -12,7 +12,7 @@ use std::io;
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures_util::StreamExt;
+use futures_util::{Stream, StreamExt};
 use poem::http::{HeaderValue, header};
 use poem::{Body, IntoResponse, Request, Response};
 use poem_openapi::registry::{
@@ -88,38 +88,49 @@ pub(crate) struct Events {
     pub(crate) duration: Option<Duration>,
 }
 
+/// A response of server-sent events, which ends after `duration`.
+pub(crate) fn event_stream(
+    frames: impl Stream<Item = Bytes> + Send + 'static,
+    duration: Option<Duration>,
+) -> Response {
+    let end = async move {
+        match duration {
+            Some(duration) => tokio::time::sleep(duration).await,
+            None => std::future::pending().await,
+        }
+    };
+    // A proxy that buffers or compresses the stream would delay the events.
+    Response::builder()
+        .header(header::CONTENT_TYPE, HeaderValue::from_static(EVENTS))
+        .header(header::CACHE_CONTROL, HeaderValue::from_static("no-store, no-transform"))
+        .header("x-accel-buffering", HeaderValue::from_static("no"))
+        .extension(EventStream)
+        .body(Body::from_bytes_stream(frames.take_until(end).map(Ok::<_, io::Error>)))
+}
+
+/// Such a response in the OpenAPI document.
+pub(crate) fn event_stream_meta(description: &'static str) -> MetaResponses {
+    let text = MetaSchemaRef::Inline(Box::new(MetaSchema::new("string")));
+    MetaResponses {
+        responses: vec![MetaResponse {
+            description,
+            status: Some(200),
+            status_range: None,
+            content: vec![MetaMediaType { content_type: EVENTS, schema: text }],
+            headers: Vec::new(),
+        }],
+    }
+}
+
 impl IntoResponse for Events {
     fn into_response(self) -> Response {
-        let Events { watcher, duration } = self;
-        let end = async move {
-            match duration {
-                Some(duration) => tokio::time::sleep(duration).await,
-                None => std::future::pending().await,
-            }
-        };
-        let frames = watcher.into_stream().take_until(end).map(|update| Ok::<_, io::Error>(frame(update)));
-        // A proxy that buffers or compresses the stream would delay the events.
-        Response::builder()
-            .header(header::CONTENT_TYPE, HeaderValue::from_static(EVENTS))
-            .header(header::CACHE_CONTROL, HeaderValue::from_static("no-store, no-transform"))
-            .header("x-accel-buffering", HeaderValue::from_static("no"))
-            .extension(EventStream)
-            .body(Body::from_bytes_stream(frames))
+        event_stream(self.watcher.into_stream().map(frame), self.duration)
     }
 }
 
 impl ApiResponse for Events {
     fn meta() -> MetaResponses {
-        let text = MetaSchemaRef::Inline(Box::new(MetaSchema::new("string")));
-        MetaResponses {
-            responses: vec![MetaResponse {
-                description: "A stream of server-sent events. The `data` of a change is an `Event`.",
-                status: Some(200),
-                status_range: None,
-                content: vec![MetaMediaType { content_type: EVENTS, schema: text }],
-                headers: Vec::new(),
-            }],
-        }
+        event_stream_meta("A stream of server-sent events. The `data` of a change is an `Event`.")
     }
 
     fn register(registry: &mut Registry) {

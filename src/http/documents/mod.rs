@@ -33,7 +33,7 @@ pub(crate) use credentials::{
     CredentialsBody, Done, LoggedIn, LoginBody, MeBody, NewTokenBody, PasswordBody, TokenBody,
 };
 pub(crate) use deadline::{DeadlineBody, ttl};
-pub(crate) use events::{After, Events, LastEventId, WatchedKey};
+pub(crate) use events::{After, Events, LastEventId, WatchedKey, event_stream, event_stream_meta};
 pub(crate) use eviction::{EvictionBody, EvictionChangeBody};
 pub(crate) use history::{HistoryBody, Since, SlowBody, Step};
 pub(crate) use keys::{Cleared, CountdownBody, Found, GetResult, Removed, Stored, SumBody};

@@ -10,9 +10,10 @@ use poem_openapi::types::ToJSON;
 use poem_openapi::{LicenseObject, OpenApiService};
 use serde_json::{Map, Value, json};
 
-use super::examples::{commands, examples, prefill};
+use super::examples::{commands, examples, prefill, upstash};
 use super::order::{GROUPS, Ordered};
 use super::{generators, links, schemas};
+use crate::commands::Failure;
 use crate::http::api::{Api, api, operations};
 use crate::http::codec::{EVENTS, JSON, PROBLEM, TEXT, problem, status};
 use crate::http::documents::MAX_BATCH_BYTES;
@@ -79,6 +80,7 @@ fn completed(bare: &str) -> String {
     document["paths"]["/v1/watch"]["get"]["responses"]["200"]["content"][EVENTS]["example"] = STREAM.into();
     document["paths"]["/v1/kv/{key}"]["put"]["requestBody"]["content"][TEXT]["example"] = "hello".into();
     document["paths"]["/v1/command"]["post"]["requestBody"]["content"][JSON]["examples"] = commands();
+    upstash(&mut document["paths"]);
     generators::adapt(&mut document);
     let mut text = serde_json::to_string_pretty(&Ordered(&document)).expect("a JSON value can be written");
     text.push('\n');
@@ -107,7 +109,7 @@ fn replaced_example(content: &mut Value) {
 /// that of its schema.
 fn complete(operation: &mut Value, schemas: &Value) {
     let known = operations::ALL.iter().find(|(id, ..)| operation["operationId"] == *id);
-    let (_, writes, codes) = known.expect("every operation of the API is in the table");
+    let (id, writes, codes) = known.expect("every operation of the API is in the table");
     let is_of_keys = operation["tags"][0] == "Keys";
     let responses = operation["responses"].as_object_mut().expect("an operation has responses");
     for (number, response) in responses {
@@ -118,6 +120,13 @@ fn complete(operation: &mut Value, schemas: &Value) {
             if response["description"] == "" {
                 response["description"] = described(response, schemas);
             }
+            continue;
+        }
+        if operations::is_upstash(id) {
+            let summaries: Vec<_> = of_status.clone().map(|code| format!("{}.", code.summary())).collect();
+            response["description"] = summaries.join(" ").into();
+            response["content"][JSON]["examples"] =
+                of_status.map(|code| (code.name(), upstash_example(*code))).collect();
             continue;
         }
         response["description"] = lines.join(" ").into();
@@ -146,6 +155,16 @@ fn example(code: Code, writes: bool, is_of_keys: bool) -> Value {
     let mut problem = problem(code, detail, writes.then_some(applied));
     error.and_then(|error| problem.particulars(&error));
     json!({ "summary": code.summary(), "value": problem.to_json() })
+}
+
+fn upstash_example(code: Code) -> Value {
+    let failure = match code {
+        Code::InvalidArgument => Failure::NOT_AN_INTEGER,
+        code => sample(code)
+            .filter(|_| code != Code::Forbidden)
+            .map_or_else(|| Failure::new(format!("ERR {}", code.summary())), Failure::from),
+    };
+    json!({ "summary": code.summary(), "value": { "error": failure.text() } })
 }
 
 /// An error of this code, if the service has it.

@@ -5,11 +5,15 @@
 
 use serde_json::{Value, json};
 
+use crate::http::codec::{EVENTS, JSON};
+
 /// Operations, one of their parameters, and the value that the page fills in.
-const PARAMETERS: [(&[&str], &str, &str); 4] = [
+const PARAMETERS: [(&[&str], &str, &str); 6] = [
     (&["putKey", "getKey", "headKey", "deleteKey"], "key", "example:greeting"),
     (&["incrKey", "putKeyTtl", "getKeyTtl", "deleteKeyTtl"], "key", "example:visits"),
-    (&["watch"], "duration_ms", "3000"),
+    (&["watch", "upstashSubscribe", "upstashPsubscribe"], "duration_ms", "3000"),
+    (&["upstashSubscribe"], "channel", "example:news"),
+    (&["upstashPsubscribe"], "pattern", "example:*"),
     (&["getChanges"], "wait_ms", "3000"),
 ];
 
@@ -22,6 +26,28 @@ pub(super) fn prefill(operation: &mut Value) {
         let mut parameters = operation["parameters"].as_array_mut().into_iter().flatten();
         let parameter = parameters.find(|parameter| parameter["name"] == name).expect("the operation has it");
         parameter["example"] = example.parse::<u64>().map_or_else(|_| example.into(), Value::from);
+    }
+}
+
+/// Sets the examples of Upstash's protocol, whose bodies have no named schemas.
+pub(super) fn upstash(paths: &mut Value) {
+    let commands = json!([["SET", "example:count", 1], ["INCR", "example:count"]]);
+    let replies = json!([{ "result": "OK" }, { "result": 2 }]);
+    let exchanges = [
+        ("/", json!(["SET", "example:greeting", "hello"]), json!({ "result": "OK" })),
+        ("/pipeline", commands.clone(), replies.clone()),
+        ("/multi-exec", commands, replies),
+    ];
+    for (path, request, response) in exchanges {
+        paths[path]["post"]["requestBody"]["content"][JSON]["example"] = request;
+        paths[path]["post"]["responses"]["200"]["content"][JSON]["example"] = response;
+    }
+    let streams = [
+        ("/subscribe/{channel}", "data: subscribe,news,1\n\ndata: message,news,hello\n\n"),
+        ("/psubscribe/{pattern}", "data: psubscribe,news:*,1\n\ndata: pmessage,news:*,news:art,hello\n\n"),
+    ];
+    for (path, events) in streams {
+        paths[path]["post"]["responses"]["200"]["content"][EVENTS]["example"] = events.into();
     }
 }
 

@@ -7,7 +7,7 @@ use serde_json::Value;
 use crate::http::codec::{OCTETS, TEXT};
 
 /// Names that stand before all others of their object, in this order. The others follow by the alphabet.
-const FIRST: [&str; 40] = [
+const FIRST: [&str; 45] = [
     "openapi",
     "info",
     "servers",
@@ -23,6 +23,11 @@ const FIRST: [&str; 40] = [
     "/v1/watch",
     "/v1/changes",
     "/v1/prefix/delete",
+    "/",
+    "/pipeline",
+    "/multi-exec",
+    "/subscribe/{channel}",
+    "/psubscribe/{pattern}",
     "/v1/cluster",
     "/v1/cluster/members",
     "/v1/cluster/members/{id}",
@@ -51,7 +56,7 @@ const FIRST: [&str; 40] = [
 ];
 
 /// Groups of operations, in the order of the page.
-pub(super) const GROUPS: [&str; 6] = ["Keys", "Cluster", "Accounts", "Users", "Node", "Probes"];
+pub(super) const GROUPS: [&str; 7] = ["Keys", "Upstash", "Cluster", "Accounts", "Users", "Node", "Probes"];
 
 /// A value that is written in this order.
 pub(super) struct Ordered<'a>(pub(super) &'a Value);

@@ -35,7 +35,7 @@ for (const operation of Object.values(spec.paths).flatMap(Object.values)) {
 }
 
 // The examples of these writes touch only example keys. Every other write asks first.
-const harmless = /^\/v1\/(kv\/.+|batch|command|auth\/login)$/;
+const harmless = /^\/(|pipeline|multi-exec|p?subscribe\/.+|v1\/(kv\/.+|batch|command|auth\/login))$/;
 const deletions = { "/v1/kv": "deletes all keys of the database", "/v1/prefix/delete": "deletes all keys with the prefix" };
 const confirmChange = (request) => {
     const path = new URL(request.url, location.href).pathname.slice(base.length);

@@ -11,7 +11,7 @@ use super::proxy::{client_address, forwarded};
 use crate::auth::Presented;
 use crate::http::codec::session;
 use crate::model::Principal;
-use crate::service::{Caller, Error, Gate, Identity, Origin, SessionChange};
+use crate::service::{Caller, Error, Gate, Identity, Kv, Origin, SessionChange};
 
 /// Longest `User-Agent` that is kept.
 const AGENT_BYTES: usize = 500;
@@ -38,6 +38,14 @@ pub(super) async fn identify(gate: &Gate, request: &Request) -> Result<Identity,
         Err(Error::Unauthenticated) => Ok(unknown()),
         identified => identified,
     }
+}
+
+/// The caller of Upstash's protocol, where cookies do not count. `None` without a token, or if nobody has to log in.
+pub(super) async fn identify_bearer(kv: &Kv, request: &Request) -> Result<Option<Principal>, Error> {
+    let Some(secret) = bearer(request.headers(), false) else { return Ok(None) };
+    kv.accounts
+        .authenticate_bearer(&Origin { address: client_address(request), ..Origin::default() }, secret)
+        .await
 }
 
 /// The caller, for operations that need more than the principal.

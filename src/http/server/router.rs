@@ -13,7 +13,7 @@ use tokio::time::Instant;
 
 use super::exposition::{self, METRICS};
 use super::hosts::Hosts;
-use super::identification::{caller, identify};
+use super::identification::{caller, identify, identify_bearer};
 use super::origins::{Origins, expose, preflight};
 use super::proxy::{Proxies, client_address, forwarded, relocate};
 use super::routes::{GET, OTHER, Operation, Routes, SET, commands};
@@ -25,6 +25,7 @@ use crate::http::codec::{Bodies, Coding, Form, Incoming, JSON, KEYS, Refusal, is
 use crate::http::document;
 use crate::http::documents::Waited;
 use crate::http::openapi::{Page, below, service};
+use crate::http::upstash::{error_response, escape_channel};
 use crate::model::{Expiry, Principal};
 use crate::service::{
     Consistency, Error, Gate, Identity, Origin, Precondition, Put, Requester, SessionChange, Traffic,
@@ -44,6 +45,9 @@ const ROOT: &str = "/";
 
 /// The methods of paths outside of the API.
 const READS: &str = "GET, HEAD";
+
+/// The methods of [`ROOT`], which is a page and an operation.
+const ROOT_METHODS: &str = "GET, HEAD, POST";
 
 /// Everything that one HTTP listener answers.
 pub(crate) struct Router {
@@ -71,6 +75,12 @@ struct Asked<'a> {
     operation: Option<&'a Operation>,
     /// Its place among the commands.
     command: usize,
+}
+
+impl Asked<'_> {
+    fn is_upstash(&self) -> bool {
+        self.operation.is_some_and(|operation| operation.is_upstash)
+    }
 }
 
 impl Router {
@@ -143,11 +153,12 @@ impl Router {
         Arc::clone(&self.traffic)
     }
 
-    fn asked(&self, request: &Request) -> Asked<'_> {
+    fn asked(&self, request: &mut Request) -> Asked<'_> {
         if is_plain(request) {
             let command = if *request.method() == Method::PUT { SET } else { GET };
             return Asked { is_plain: true, operation: None, command };
         }
+        escape_channel(request);
         let operation = self.routes.operation(request);
         let command = operation.map_or(OTHER, |operation| operation.command);
         Asked { is_plain: false, operation, command }
@@ -159,6 +170,9 @@ impl Router {
         asked: &Asked<'_>,
         request: Request,
     ) -> (Result<Response, Refusal>, Option<SessionChange>) {
+        if asked.is_upstash() && !self.is_socket {
+            return (boxed(self.serve_upstash(asked, request)).await, None);
+        }
         let is_open = self.gate.kv().map_or(true, |kv| !kv.door().must_log_in);
         match self.admission.check(&request, is_open) {
             Ok(()) => {}
@@ -193,7 +207,7 @@ impl Router {
         if path == DOCUMENT || asked.operation.is_some() && is_public(path) {
             return self.routed(asked.operation, Principal::STRANGER, request).await;
         }
-        if self.routes.allow(path).is_none() {
+        if !self.is_of_api(asked.operation, path) {
             return Err(no_such_path(path));
         }
         // While the node starts, a token is not known to be wrong.
@@ -204,6 +218,32 @@ impl Router {
         let mut response = self.serve_to(principal, asked, request).await?;
         response.extensions_mut().remove::<SessionChange>();
         Ok(response)
+    }
+
+    /// Serves Upstash's protocol. Like a Redis login, a request waits for a node that starts.
+    async fn serve_upstash(&self, asked: &Asked<'_>, request: Request) -> Result<Response, Refusal> {
+        let kv = self.gate.wait_for_start().await?;
+        let is_foreign = match self.admission.check(&request, !kv.door().must_log_in) {
+            Err(Refusal::ForeignSite) if self.origins.allowed(&request).is_some() => true,
+            checked => checked.map(|()| false)?,
+        };
+        let principal = match identify_bearer(kv, &request).await? {
+            Some(principal) => principal,
+            None if is_foreign => return Err(Refusal::TokenRequired),
+            None => kv.access.nobody(),
+        };
+        kv.admits(&principal)?;
+        self.routed(asked.operation, principal, request).await
+    }
+
+    /// Whether the API answers a request, and not the pages.
+    fn is_of_api(&self, operation: Option<&Operation>, path: &str) -> bool {
+        operation.is_some() || path != ROOT && self.routes.allow(path).is_some()
+    }
+
+    fn method_not_allowed(&self, path: &str) -> Refusal {
+        let allow = if path == ROOT { Some(ROOT_METHODS.to_owned()) } else { self.routes.allow(path) };
+        Refusal::MethodNotAllowed { allow: allow.unwrap_or_else(|| READS.to_owned()) }
     }
 
     async fn serve_to(
@@ -256,7 +296,9 @@ impl Router {
         mut request: Request,
     ) -> Result<Response, Refusal> {
         boxed(async move {
-            if let Some(answer) = self.documents(&request) {
+            if operation.is_none()
+                && let Some(answer) = self.documents(&request)
+            {
                 return answer;
             }
             if request.uri().path() == METRICS {
@@ -266,7 +308,7 @@ impl Router {
             operation.map_or(Ok(()), |operation| operation.check(&request))?;
             let (uri, caller) = (request.uri().clone(), caller(principal, &request));
             request.extensions_mut().insert(caller);
-            let is_of_api = operation.is_some() || self.routes.allow(uri.path()).is_some();
+            let is_of_api = self.is_of_api(operation, uri.path());
             let endpoint = self.pages.as_ref().filter(|_| !is_of_api).unwrap_or(&self.api);
             endpoint.call(request).await.map_err(|error| self.refusal(error, &uri))
         })
@@ -281,7 +323,7 @@ impl Router {
             return None;
         }
         if !matches!(*request.method(), Method::GET | Method::HEAD) {
-            return Some(Err(Refusal::MethodNotAllowed { allow: READS.to_owned() }));
+            return Some(Err(self.method_not_allowed(path)));
         }
         if request.uri().query().is_some_and(|query| !query.is_empty()) {
             return Some(Err(Refusal::invalid("unknown query parameter; allowed parameters: none")));
@@ -315,8 +357,7 @@ impl Router {
             return no_such_path(uri.path());
         }
         if error.is::<MethodNotAllowedError>() {
-            let allow = self.routes.allow(uri.path()).unwrap_or_else(|| READS.to_owned());
-            return Refusal::MethodNotAllowed { allow };
+            return self.method_not_allowed(uri.path());
         }
         if error.status().is_client_error() {
             return Refusal::invalid(error.to_string());
@@ -335,7 +376,7 @@ impl Endpoint for Router {
         let resolved = self.proxies.resolve(&mut request);
         let base_path = forwarded(&request).base_path.clone();
         let origin = self.origins.allowed(&request);
-        let asked = self.asked(&request);
+        let asked = self.asked(&mut request);
         let span = span::begin(&request, &self.routes);
         // Only a request that has a session, or may begin one, can change a cookie.
         let may_set = !asked.is_plain || request.headers().contains_key(header::COOKIE);
@@ -353,8 +394,14 @@ impl Endpoint for Router {
         let failure = answer.as_ref().err().or(shown.as_ref()).and_then(Refusal::failure);
         let waited = answer.as_ref().ok().and_then(|response| response.extensions().get::<Waited>());
         let took = begun.elapsed().saturating_sub(waited.map_or(Duration::ZERO, |waited| waited.0));
-        self.traffic.count(asked.command, failure, took);
-        let mut response = answer.unwrap_or_else(|refusal| refusal.response(write));
+        // A Redis session counts its commands itself.
+        if !asked.is_upstash() || answer.is_err() {
+            self.traffic.count(asked.command, failure, took);
+        }
+        let mut response = answer.unwrap_or_else(|refusal| match asked.is_upstash() {
+            true => error_response(&refusal),
+            false => refusal.response(write),
+        });
         if let Some(shown) = shown {
             shown.mark(&mut response);
         }

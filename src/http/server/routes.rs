@@ -6,6 +6,7 @@ use poem::{Request, Result};
 use poem_openapi::OpenApi;
 use poem_openapi::registry::{MetaOperation, MetaParamIn};
 
+use crate::http::api::operations::is_upstash;
 use crate::http::codec::{Coding, Refusal, pairs, percent, title};
 
 /// The names of commands in metrics, and the operations behind each. The service's own counts have the same names.
@@ -20,8 +21,8 @@ const COMMANDS: [(&str, &[&str]); 14] = [
     ("scan", &["scanKeys"]),
     ("clear", &["clearKeys"]),
     ("batch", &["batch"]),
-    ("command", &["runCommand"]),
-    ("watch", &["watch", "getChanges"]),
+    ("command", &["runCommand", "upstashCommand", "upstashPipeline", "upstashTransaction"]),
+    ("watch", &["watch", "getChanges", "upstashSubscribe", "upstashPsubscribe"]),
     ("delete-prefix", &["prefixDelete"]),
     ("other", &[]),
 ];
@@ -49,6 +50,8 @@ pub(super) fn command_name(command: usize) -> Option<&'static str> {
 pub(super) struct Routes(Vec<Route>);
 
 struct Route {
+    /// The whole path, if it has no parameter. Comparing it is faster than splitting.
+    literal: Option<String>,
     segments: Vec<String>,
     operations: Vec<Operation>,
 }
@@ -60,6 +63,8 @@ pub(super) struct Operation {
     pub(super) route: String,
     /// Its place among the commands.
     pub(super) command: usize,
+    /// Whether it belongs to Upstash's protocol.
+    pub(super) is_upstash: bool,
     /// The names of its query parameters.
     query: Vec<String>,
     /// The names of its headers, in lower case.
@@ -73,6 +78,7 @@ impl Routes {
         Routes(
             paths
                 .map(|path| Route {
+                    literal: Some(path.path.clone()).filter(|path| !path.contains('{')),
                     segments: path.path.split('/').map(str::to_owned).collect(),
                     operations: path
                         .operations
@@ -121,6 +127,7 @@ impl Operation {
             method: known.method.clone(),
             route: route.to_owned(),
             command: COMMANDS.iter().position(|(_, ids)| ids.contains(&id)).unwrap_or(OTHER),
+            is_upstash: is_upstash(id),
             query: names(MetaParamIn::Query).collect(),
             headers: names(MetaParamIn::Header).map(|name| name.to_ascii_lowercase()).collect(),
         }
@@ -151,7 +158,18 @@ impl Operation {
     /// Refuses forms of web pages, which a browser sends for any page without asking, and whatever else is no document. Here
     /// also where there is no body to be read; that there is a type is asked where a body is.
     fn check_media_type(&self, headers: &HeaderMap) -> Result<(), Refusal> {
-        if self.method == Method::POST && headers.contains_key(header::CONTENT_TYPE) {
+        if self.is_upstash {
+            // Its clients often send JSON with the default type of curl or fetch. No form can send a token.
+            let is_json = Coding::of_body(headers).is_ok_and(|coding| coding == Coding::Json);
+            if !is_json
+                && headers.contains_key(header::CONTENT_TYPE)
+                && !headers.contains_key(header::AUTHORIZATION)
+            {
+                return Err(Refusal::UnsupportedMediaType(
+                    "without a token, Content-Type must be application/json",
+                ));
+            }
+        } else if self.method == Method::POST && headers.contains_key(header::CONTENT_TYPE) {
             Coding::of_body(headers)?;
         }
         Ok(())
@@ -183,6 +201,9 @@ impl Operation {
 
 impl Route {
     fn matches(&self, path: &str) -> bool {
+        if let Some(literal) = &self.literal {
+            return path == literal;
+        }
         let mut segments = path.split('/');
         let all = self.segments.iter().all(|wanted| {
             segments.next().is_some_and(|segment| {

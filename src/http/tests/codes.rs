@@ -104,6 +104,11 @@ impl Asked {
                 (Method::POST, "/v1/batch", Some(r#"{"steps":[{"op":"set","key":"new","value":"v"}]}"#))
             }
             "runCommand" => (Method::POST, "/v1/command", Some(r#"{"command":["APPEND","new","v"]}"#)),
+            "upstashCommand" => (Method::POST, "/", Some(r#"["PING"]"#)),
+            "upstashPipeline" => (Method::POST, "/pipeline", Some(r#"[["PING"]]"#)),
+            "upstashTransaction" => (Method::POST, "/multi-exec", Some(r#"[["PING"]]"#)),
+            "upstashSubscribe" => (Method::POST, "/subscribe/news", None),
+            "upstashPsubscribe" => (Method::POST, "/psubscribe/news", None),
             "getStats" => (Method::GET, "/v1/stats", None),
             "getHistory" => (Method::GET, "/v1/stats/history", None),
             "getSlow" => (Method::GET, "/v1/stats/slow", None),
@@ -355,6 +360,8 @@ impl Stage {
             Code::Conflict if matches!(id, "placeKeys" | "putEvictionRule") => (&self.older, asked),
             Code::OutOfMemory => (&self.full, asked),
             Code::OutOfDisk => (&self.no_disk, asked),
+            // No server here has Redis sessions, and a starting one would make the request wait.
+            Code::Unavailable if operations::is_upstash(id) => (&self.serving, asked),
             Code::Unavailable => (&self.starting, asked),
             Code::Conflict if id == "raiseLevel" => (&self.serving, asked.body(r#"{"level":999}"#)),
             // The body never ends: see `send`.
@@ -418,7 +425,11 @@ async fn every_code_that_the_document_promises_can_be_caused() {
             let status = status(*code);
             assert_eq!(response.0.status(), status, "{id} {code:?}");
             // The server cuts off the body of an answer to HEAD only after the router, which is tested here.
-            assert_problem(response, *code).await;
+            if operations::is_upstash(id) {
+                assert!(!response.json().await.value().object().get("error").string().is_empty());
+            } else {
+                assert_problem(response, *code).await;
+            }
             caused += 1;
         }
     }

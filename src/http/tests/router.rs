@@ -6,7 +6,7 @@ use poem::http::StatusCode;
 
 use super::stage::{assert_problem, client, serving};
 use crate::http::api::operations;
-use crate::http::codec::status;
+use crate::http::codec::{JSON, status};
 use crate::model::Settings;
 use crate::service::{Code, Gate};
 
@@ -77,9 +77,15 @@ fn every_documented_code_has_its_status() {
         let operation =
             operations.iter().find(|operation| operation["operationId"] == *id).expect("documented");
         for code in *codes {
-            let response =
-                &operation["responses"][status(*code).as_str()]["content"]["application/problem+json"];
-            let example = &response["examples"][code.name()]["value"];
+            let content = &operation["responses"][status(*code).as_str()]["content"];
+            if operations::is_upstash(id) {
+                assert!(
+                    content[JSON]["examples"][code.name()]["value"]["error"].is_string(),
+                    "{id} {code:?}"
+                );
+                continue;
+            }
+            let example = &content["application/problem+json"]["examples"][code.name()]["value"];
             assert_eq!(example["code"], code.name(), "{id}");
             assert_eq!(example.get("applied").is_some(), *writes, "{id} {code:?}");
         }

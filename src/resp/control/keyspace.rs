@@ -6,7 +6,7 @@ use tokio::time::Instant;
 
 use crate::commands::{Failure, Output, Request, ScanOptions, glob};
 use crate::model::limits::{MAX_READ_BYTES, MAX_SCAN_ITEMS};
-use crate::model::{Answer, Item, Kind, Listing, Query, Reason};
+use crate::model::{Answer, Item, Key, Kind, Listing, Query, Reason};
 use crate::resp::session::Session;
 use crate::service::{Describe, Error, KeyScan, Removal, protect};
 
@@ -27,14 +27,14 @@ async fn page(session: &Session, cursor: u64, limit: usize, prefix: &[u8]) -> Re
     Ok(kv.failover.read_with_quorum(Instant::now(), session.consistency, list).await?.0)
 }
 
-/// The items whose keys match. Other connections run in between.
-async fn matching(pattern: &[u8], items: Vec<(Item, Kind)>) -> Vec<Item> {
+/// The keys that match, with their types. Other connections run in between.
+async fn matching(pattern: &[u8], items: Vec<(Item, Kind)>) -> Vec<(Key, Kind)> {
     let mut found = Vec::new();
     let mut steps = 0;
-    for (item, _) in items {
+    for (item, kind) in items {
         steps += pattern.len() * item.key.as_bytes().len();
         if glob::matches(pattern, item.key.as_bytes()) {
-            found.push(item);
+            found.push((item.key, kind));
         }
         if steps >= STEPS_A_TURN {
             steps = 0;
@@ -92,9 +92,9 @@ pub(super) async fn list(
             page => page?,
         };
         let mut piece = Output::new(output.protocol);
-        for item in matching(pattern, page.items).await {
-            if count < maximum && is_wanted(item.key.as_bytes()) {
-                piece.bulk(item.key.as_bytes());
+        for (key, _) in matching(pattern, page.items).await {
+            if count < maximum && is_wanted(key.as_bytes()) {
+                piece.bulk(key.as_bytes());
                 count += 1;
             }
         }
@@ -123,11 +123,7 @@ pub(super) async fn scan(
         page => page?,
     };
     page.items.retain(|(_, found)| options.wants(*found));
-    let found = matching(pattern, page.items).await;
-    output.array(2);
-    output.bulk(page.cursor.unwrap_or(0).to_string().as_bytes());
-    output.array(found.len());
-    found.iter().for_each(|item| output.bulk(item.key.as_bytes()));
+    options.write_page(&matching(pattern, page.items).await, page.cursor, output);
     Ok(())
 }
 

@@ -8,7 +8,7 @@ use crate::commands::{Call, Protocol, Terms};
 use crate::resp::control::note_denials;
 use crate::resp::session::{self, Session};
 use crate::service::{Consistency, Error, Executed, Traced};
-use crate::telemetry::trace::{Parent, Sampled};
+use crate::telemetry::trace::{self, Parent, Sampled};
 
 /// Replies that are shorter need no memory set aside for the next ones.
 const SMALL_REPLY_BYTES: usize = 8 << 10;
@@ -83,9 +83,12 @@ pub(super) async fn execute(
         // Pinned, so that tracing does not move this large future.
         let work = pin!(kv.keys.execute(&session.requester, operation, calls, terms, consistency));
         // Redis clients cannot ask for a trace.
-        Traced { calls, is_atomic, database: session.database }
-            .cover(Sampled::request(Parent::default), work)
-            .await
+        let sampled = if session.is_http {
+            trace::current().and_then(Sampled::child)
+        } else {
+            Sampled::request(Parent::default)
+        };
+        Traced { calls, is_atomic, database: session.database }.cover(sampled, work).await
     };
     note_denials(session, calls, is_atomic, &executed);
     let done = executed.as_ref().map_or(calls.len(), Executed::len);

@@ -4,6 +4,7 @@ mod batch;
 mod blocking;
 mod evaluate;
 mod handover;
+mod http;
 mod input;
 mod outlet;
 mod pipeline;

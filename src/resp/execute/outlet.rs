@@ -62,7 +62,9 @@ impl Outlet<'_> {
 
     async fn send_written(&mut self, session: &Session, output: &Output) -> io::Result<()> {
         self.count(output)?;
-        session.shared.figures.send(output.len());
+        if !session.is_http {
+            session.shared.figures.send(output.len());
+        }
         self.write(output, !session.is_stranger()).await
     }
 

@@ -12,7 +12,7 @@ use super::batch::{self, Batch, Rest};
 use super::blocking::{self, End};
 use super::outlet::Outlet;
 use super::precedence::{self, Precedence};
-use super::{handover, retries, subscriptions, sync, transaction};
+use super::{handover, http, retries, subscriptions, sync, transaction};
 use crate::boxed::boxed;
 use crate::commands::{Call, Control, Failure, Flags, Output, Request, Requests, Spec, named, renames};
 use crate::model::Principal;
@@ -48,7 +48,7 @@ pub(crate) async fn execute(
         }
         let request = request.in_database(session.database);
         let checked = typed.as_mut().and_then(Iterator::next).map_or(Ok(()), |typed| renames::check(&typed));
-        let found = checked.and_then(|()| session.lookup.find(&request)).map(|spec| Call { spec, request });
+        let found = checked.and_then(|()| find(session, request));
         if let Ok(call @ Call { spec, .. }) = &found {
             if subscriptions::affect(session, spec) || has_written && session.tracking().is_some() {
                 boxed(keep_order_of_pushes(session, spec)).await;
@@ -94,6 +94,13 @@ pub(crate) async fn execute(
         return outlet.send(session, output).await;
     }
     boxed(conclude(session, last, has_written, output, outlet)).await
+}
+
+/// The command of a request, if the session can run it.
+#[inline]
+fn find<'a>(session: &mut Session, request: Request<'a>) -> Result<Call<'a>, Failure> {
+    let call = Call { spec: session.lookup.find(&request)?, request };
+    if session.rejects_connection_commands { http::check(session, call) } else { Ok(call) }
 }
 
 /// Finishes the work on subscriptions and invalidations that must precede a command.
@@ -251,11 +258,12 @@ async fn in_parts(
 /// Refuses a request that is no command. Lines of HTTP end the connection: a page of another site may send them.
 fn refuse(session: &mut Session, request: &Request<'_>, failure: &Failure, output: &mut Output) {
     let name = request.word(0);
-    if name.eq_ignore_ascii_case(b"host:") || name.eq_ignore_ascii_case(b"post") {
+    if !session.is_http && (name.eq_ignore_ascii_case(b"host:") || name.eq_ignore_ascii_case(b"post")) {
         session.is_closing = true;
         return;
     }
-    let aborted = name.eq_ignore_ascii_case(b"exec").then(|| transaction::abort(session, failure));
+    let is_exec = name.eq_ignore_ascii_case(b"exec") && !session.rejects_connection_commands;
+    let aborted = is_exec.then(|| transaction::abort(session, failure));
     reject(session, named(name), aborted.as_ref().unwrap_or(failure), output);
 }
 

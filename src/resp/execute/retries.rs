@@ -23,7 +23,8 @@ const SKIPPED: &[u8] = b"SKIPPED";
 
 /// The position of the reply that the client gets a closed connection for, if there is one.
 pub(super) fn unknown_outcome(session: &Session, output: &Output) -> Option<usize> {
-    let failures = if session.shared.closes_on_unknown_outcome { output.failures() } else { &[] };
+    let closes = session.shared.closes_on_unknown_outcome && !session.is_http;
+    let failures = if closes { output.failures() } else { &[] };
     failures.iter().find(|(_, code)| *code == Code::UnknownOutcome).map(|(at, _)| *at)
 }
 

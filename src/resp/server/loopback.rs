@@ -16,7 +16,7 @@ use crate::resp::control;
 use crate::resp::session::{Session, Shared, Usage};
 use crate::service::{Gate, Requester};
 
-/// The name of its sessions in CLIENT LIST.
+/// The name of the console's sessions in CLIENT LIST.
 const NAME: &str = "dashboard";
 
 /// Gives each command a session of its own, without a socket.
@@ -38,17 +38,18 @@ impl Loopback {
     /// that a connection runs by itself.
     pub(crate) async fn run(&self, caller: &Requester, database: Database, requests: &Requests) -> Bytes {
         let mut output = Output::default();
-        if let Err(failure) = run(&mut self.session(caller, database), requests, &mut output).await {
+        if let Err(failure) = run(&mut self.session(NAME, caller, database), requests, &mut output).await {
             output.clear(0);
             output.fail(&failure);
         }
         output.pieces().collect::<Vec<_>>().concat().into()
     }
 
-    /// Lets the scripts that this node runs call INFO, for as long as this lives.
-    pub(crate) fn serve_scripts(self: &Arc<Loopback>) {
+    /// Lets scripts call INFO and HTTP requests have sessions, for as long as this lives.
+    pub(crate) fn register(self: &Arc<Loopback>) {
         // Weak, because this holds the gate.
         let loopback = Arc::downgrade(self);
+        self.gate.set_redis_sessions(loopback.clone());
         self.gate.set_info_source(Arc::new(move |request: &Request<'_>| {
             control::info_for_script(loopback.upgrade()?.shared(), request)
         }));
@@ -58,7 +59,8 @@ impl Loopback {
         self.shared.get_or_init(|| Resp::without_port(Arc::clone(&self.gate), Box::new(self.usage)).shared)
     }
 
-    fn session(&self, caller: &Requester, database: Database) -> Session {
+    /// `name` is its name in CLIENT LIST.
+    pub(super) fn session(&self, name: &str, caller: &Requester, database: Database) -> Session {
         let shared = self.shared();
         let ends = (caller.origin.address.map(|ip| SocketAddr::new(ip, 0)), shared.address);
         let mut session = Session::new(Arc::clone(shared), ends, Arc::new(Watch::new(Arc::default())));
@@ -67,7 +69,7 @@ impl Loopback {
         session.select(database);
         let user = self.gate.kv().ok().and_then(|kv| kv.name_of(&caller.principal));
         let mut labels = session.client.labels.lock();
-        (labels.name, labels.user) = (NAME.to_owned(), user);
+        (labels.name, labels.user) = (name.to_owned(), user);
         drop(labels);
         session
     }

@@ -4,6 +4,7 @@ mod cluster_port;
 mod config;
 mod connection;
 mod failover;
+mod http;
 mod listener;
 mod loopback;
 mod protocol;

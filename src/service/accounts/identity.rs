@@ -10,7 +10,7 @@ use super::login::Accounts;
 use crate::auth::{Hidden, Password, Presented, Secret};
 use crate::model::{
     AccountChange, Accounted, Command, Credential, CredentialId, CredentialKind, Mode, Outcome, Principal,
-    SecretHash, Timestamp, Transaction, UserName,
+    SecretHash, Timestamp, Transaction, User, UserName,
 };
 use crate::raft::Consistency;
 use crate::service::caller::{Origin, SessionChange};
@@ -32,6 +32,9 @@ const IDLE_SHARE: u64 = 8;
 
 /// How long noting a use may take. The next use tries again.
 const NOTING: Duration = Duration::from_secs(2);
+
+/// The user whom a password without a name belongs to.
+const DEFAULT_USER: &str = "default";
 
 /// A known caller.
 #[derive(Clone, Debug)]
@@ -142,11 +145,56 @@ impl Accounts {
         let password = Password::unchecked(password);
         let user = match self.nopass_user(name).await? {
             Some(user) => user,
-            None => self.check_password(origin, name, password).await?,
+            None => self.check_password(origin, name, password, Consistency::Linearizable).await?,
         };
         Logins::count(&self.logins.succeeded);
         self.audit.note_once(user.name.as_str(), "login", "resp", origin);
         Ok(Principal::Password { user: user.id, epoch: user.epoch })
+    }
+
+    /// Identifies a client that sends Redis commands over HTTP, by a token or by the password of the user `default`.
+    /// `None` if nobody has to log in. A valid secret needs no barrier, because the store checks the principal again.
+    pub(crate) async fn authenticate_bearer(
+        &self,
+        origin: &Origin,
+        secret: &str,
+    ) -> Result<Option<Principal>, Error> {
+        if !self.checks_token(secret).await {
+            return Ok(None);
+        }
+        if let Some(presented) = Presented::parse(secret) {
+            return Ok(Some(self.check_secret(&presented, origin.address).await?.principal));
+        }
+        let user = match self.nopass_user(DEFAULT_USER).await? {
+            Some(user) => user,
+            None => self.check_default_password(origin, secret).await?,
+        };
+        self.audit.note_once(user.name.as_str(), "login", "http", origin);
+        Ok(Some(Principal::Password { user: user.id, epoch: user.epoch }))
+    }
+
+    async fn check_default_password(&self, origin: &Origin, password: &str) -> Result<Arc<User>, Error> {
+        let check = || {
+            self.check_password(
+                origin,
+                DEFAULT_USER,
+                Password::unchecked(password.into()),
+                Consistency::Stale,
+            )
+        };
+        let known = || {
+            let name = UserName::new(DEFAULT_USER).ok()?;
+            self.node.known_accounts(|accounts, _| accounts.find_user(&name).cloned())
+        };
+        let before = known();
+        match check().await {
+            Err(Error::WrongPassword) => {
+                // Another node may have just changed the password.
+                self.node.barrier(Consistency::Linearizable, self.config.deadline()).await?;
+                if known() == before { Err(Error::WrongPassword) } else { check().await }
+            }
+            checked => checked,
+        }
     }
 
     async fn authenticate_token(

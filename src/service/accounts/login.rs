@@ -106,7 +106,7 @@ impl Accounts {
         shown: Credentials,
     ) -> Result<(SessionChange, Me), Error> {
         let password = Password::shown(shown.password).map_err(|_| Error::WrongPassword)?;
-        let user = self.check_password(origin, &shown.name, password).await?;
+        let user = self.check_password(origin, &shown.name, password, Consistency::Linearizable).await?;
         if user.permissions.restrictions().is_some() {
             return Err(Error::Conflict(
                 "this user has ACL rules, so only Redis clients can log in as it".into(),
@@ -201,7 +201,7 @@ impl Accounts {
         let user = user.ok_or(Error::Unauthenticated)?;
         let new = new_password(new)?;
         let old = Password::shown(old).map_err(|_| Error::WrongPassword)?;
-        self.check_password(origin, user.name.as_str(), old).await?;
+        self.check_password(origin, user.name.as_str(), old, Consistency::Linearizable).await?;
         let password = self.logins.passwords.hash(new).await?;
         let change =
             AccountChange::SetPassword { user: user.id, password, epoch: Some(user.epoch), keep: None };
@@ -217,6 +217,7 @@ impl Accounts {
         origin: &Origin,
         name: &str,
         password: Password,
+        consistency: Consistency,
     ) -> Result<Arc<User>, Error> {
         boxed(async move {
             let known_as = name.to_ascii_lowercase();
@@ -225,8 +226,7 @@ impl Accounts {
                 let user = UserName::new(name).ok().and_then(|name| accounts.find_user(&name).cloned());
                 (user, accounts.is_empty())
             };
-            let (user, is_unused) =
-                self.node.accounts(Consistency::Linearizable, self.config.deadline(), find).await?;
+            let (user, is_unused) = self.node.accounts(consistency, self.config.deadline(), find).await?;
             if let Some(reason) = self.lockout() {
                 return Err(Error::Conflict(reason.into()));
             }

@@ -4,6 +4,7 @@ mod bodies;
 mod logs;
 mod memory;
 mod phase;
+mod sessions;
 mod shards;
 mod startup;
 mod stats;
@@ -11,4 +12,5 @@ mod tasks;
 
 pub(crate) use bodies::{Bodies, Chunk, TooSlow};
 pub use phase::{Gate, ReadExpiry};
+pub(crate) use sessions::{RedisSessions, SessionCommands};
 pub(crate) use stats::{ClusterPoint, ClusterStats, StatsScope};

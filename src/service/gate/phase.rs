@@ -2,13 +2,14 @@
 //! the metrics.
 
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, OnceLock, Weak};
 
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
+use super::sessions::RedisSessions;
 use crate::boxed::boxed;
 use crate::commands::InfoSource;
 use crate::history::{Durations, FullSample, Sample};
@@ -50,6 +51,7 @@ pub struct Gate {
     pub(super) traffic: Mutex<Vec<Arc<Traffic>>>,
     certificates: Mutex<Vec<(&'static str, ReadExpiry)>>,
     info: OnceLock<InfoSource>,
+    sessions: OnceLock<Weak<dyn RedisSessions>>,
     deployment: OnceLock<Deployment>,
     since: Instant,
 }
@@ -82,6 +84,7 @@ impl Gate {
             traffic: Mutex::default(),
             certificates: Mutex::default(),
             info: OnceLock::new(),
+            sessions: OnceLock::new(),
             deployment: OnceLock::new(),
             since: Instant::now(),
         }
@@ -151,6 +154,18 @@ impl Gate {
     /// Sets the source of INFO for scripts. Call this once, before [`Gate::open`].
     pub(crate) fn set_info_source(&self, source: InfoSource) {
         _ = self.info.set(source);
+    }
+
+    /// Call this once. The reference is weak, because the sessions hold the gate.
+    pub(crate) fn set_redis_sessions(&self, sessions: Weak<dyn RedisSessions>) {
+        _ = self.sessions.set(sessions);
+    }
+
+    pub(crate) fn redis_sessions(&self) -> Result<Arc<dyn RedisSessions>, Error> {
+        self.sessions
+            .get()
+            .and_then(Weak::upgrade)
+            .ok_or(Error::Unavailable("this server runs no Redis sessions"))
     }
 
     /// Lets requests through to `kv`. Only the first call counts.

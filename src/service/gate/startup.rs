@@ -8,6 +8,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use tokio::time::{Duration, Instant, sleep};
 
 use super::phase::Gate;
+use crate::boxed::boxed;
 use crate::raft::Consistency;
 use crate::service::error::Error;
 use crate::service::kv::Kv;
@@ -35,6 +36,14 @@ impl Gate {
             self.started.store(true, Relaxed);
         }
         self.started.load(Relaxed)
+    }
+
+    /// As [`Gate::wait_for_accounts`], but without a barrier once the node has started.
+    pub(crate) async fn wait_for_start(&self) -> Result<&Kv, Error> {
+        match self.kv() {
+            Ok(kv) if self.has_started() && kv.accounts.can_check_logins() => Ok(kv),
+            _ => boxed(self.wait_for_accounts()).await,
+        }
     }
 
     /// Waits until the node knows whether the cluster has users.

@@ -43,12 +43,9 @@ pub(super) fn obstacle(spec: &Spec) -> Option<&'static str> {
         }
         Some(Shutdown) => Some("the dashboard would stop too; use a Redis client"),
         Some(Auth | Hello) => Some("commands run as the user who is logged in to the dashboard"),
-        Some(
-            ClientCaching | ClientCapa | ClientConsistency | ClientEviction | ClientGetname | ClientGetredir
-            | ClientId | ClientInfo | ClientNoEvict | ClientNoTouch | ClientReply | ClientSetinfo
-            | ClientSetname | ClientTracking | ClientTrackinginfo | Ok | Quit | Readonly | Readwrite
-            | Replconf | Reset | Sync | Wait | Waitaof,
-        ) => Some("it concerns a Redis connection, and the console has none"),
+        Some(control) if control.needs_connection() => {
+            Some("it concerns a Redis connection, and the console has none")
+        }
         _ => None,
     }
 }

@@ -335,7 +335,7 @@ fn paths_methods_and_queries() {
             ("POST", "/healthz", "GET, HEAD"),
             ("PUT", "/openapi.json", "GET, HEAD"),
             ("POST", "/docs", "GET, HEAD"),
-            ("POST", "/", "GET, HEAD"),
+            ("PUT", "/", "GET, HEAD, POST"),
         ];
         for (method, path, allow) in cases {
             let response = node.send(method, path, &[], b"");

@@ -23,3 +23,4 @@ mod scan;
 mod search;
 mod sites;
 mod tls;
+mod upstash;

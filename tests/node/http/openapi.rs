@@ -43,7 +43,14 @@ fn every_operation_is_described() {
             assert!(response["description"].as_str().is_some_and(|text| !text.is_empty()), "{id} {status}");
             let problem = &response["content"]["application/problem+json"];
             let examples = problem["examples"].as_object();
-            if status.starts_with(['4', '5']) {
+            if status.starts_with(['4', '5']) && id.starts_with("upstash") {
+                let examples = response["content"]["application/json; charset=utf-8"]["examples"].as_object();
+                let mut examples = examples.expect("errors have examples").values().peekable();
+                assert!(
+                    examples.peek().is_some()
+                        && examples.all(|example| example["value"]["error"].is_string())
+                );
+            } else if status.starts_with(['4', '5']) {
                 let examples = examples.expect("errors have examples");
                 assert!(!examples.is_empty(), "{id} {status}");
                 for (code, example) in examples {
@@ -81,7 +88,7 @@ fn what_is_needed_stands_first() {
     assert!(places.is_sorted(), "{places:?}");
     let document: Value = serde_json::from_str(&text).expect("JSON");
     let tags = document["tags"].as_array().expect("tags").iter().map(|tag| tag["name"].as_str());
-    assert!(tags.eq(["Keys", "Cluster", "Accounts", "Users", "Node", "Probes"].map(Some)));
+    assert!(tags.eq(["Keys", "Upstash", "Cluster", "Accounts", "Users", "Node", "Probes"].map(Some)));
     let value = document["paths"]["/v1/kv/{key}"]["get"]["responses"]["200"]["content"].as_object();
     assert!(value.expect("media types").keys().eq(["application/octet-stream"]));
     let operations = document["paths"]

@@ -31,7 +31,7 @@ impl Server {
         }
     }
 
-    pub(super) fn set(&mut self, variable: &'static str, value: impl ToString) {
+    pub(crate) fn set(&mut self, variable: &'static str, value: impl ToString) {
         self.variables.push((variable, value.to_string()));
     }
 
@@ -51,7 +51,7 @@ impl Server {
 
     /// Runs a command of the program against the running server, and returns its output.
     #[track_caller]
-    pub(super) fn administer(&self, arguments: &[&str]) -> String {
+    pub(crate) fn administer(&self, arguments: &[&str]) -> String {
         let done = program(arguments).arg("--data-dir").arg(self.path("kvorum")).output().unwrap();
         assert!(done.status.success(), "{done:?}");
         String::from_utf8(done.stdout).unwrap()

@@ -1,0 +1,150 @@
+//! A subscription as server-sent events.
+//!
+//! ```text
+//! data: subscribe,CHANNEL,1     data: message,CHANNEL,TEXT               data: error,CHANNEL,TEXT
+//! data: psubscribe,PATTERN,1    data: pmessage,PATTERN,CHANNEL,TEXT
+//! ```
+//!
+//! Clients take each line for an event, and decode no base64 here. So a message with a line break is sent as a JSON string,
+//! which they parse. A message that is not UTF-8 becomes an `error` event with its bytes in base64.
+
+use std::fmt::Write;
+use std::time::Duration;
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use bytes::Bytes;
+use futures_util::stream::{self, BoxStream, StreamExt};
+use poem::http::Method;
+use poem::{IntoResponse, Request, Response};
+use poem_openapi::ApiResponse;
+use poem_openapi::registry::{MetaParamIn, MetaResponses, MetaSchema, Registry};
+use serde_json::Value;
+use tokio::time::timeout;
+
+use super::replies::{Encoding, Reply, error_text};
+use crate::commands::{Token, Tokens, error_code};
+use crate::http::codec::{Parameter, Refusal, percent};
+use crate::http::documents::{event_stream, event_stream_meta};
+
+/// A silent subscription sends a comment this often, because proxies and clients close idle responses.
+const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(15);
+
+const LINE_BREAKS: [char; 2] = ['\r', '\n'];
+
+/// The channel or the pattern in the path.
+pub(crate) struct Channel(pub(crate) Vec<u8>);
+
+impl Parameter for Channel {
+    const IN: MetaParamIn = MetaParamIn::Path;
+    const REQUIRED: bool = true;
+
+    fn schema() -> MetaSchema {
+        MetaSchema { min_length: Some(1), ..MetaSchema::new("string") }
+    }
+
+    fn parse(request: &Request, name: &str) -> Result<Channel, Refusal> {
+        let segment = request.uri().path().rsplit('/').next().unwrap_or_default();
+        let text = percent::decode_text(segment).filter(|text| !text.contains(LINE_BREAKS));
+        let invalid =
+            || Refusal::invalid(format!("the {name} must be percent-encoded UTF-8 without a line break"));
+        text.map(|text| Channel(text.into_bytes())).ok_or_else(invalid)
+    }
+}
+
+/// Escapes the slashes in the channel of a subscription. Clients append a channel to the path as it is.
+pub(crate) fn escape_channel(request: &mut Request) {
+    let uri = request.uri();
+    for route in ["/subscribe/", "/psubscribe/"] {
+        if let Some(channel) = uri.path().strip_prefix(route)
+            && channel.contains('/')
+            && request.method() == Method::POST
+            && let Ok(escaped) = uri
+                .to_string()
+                .replacen(uri.path(), &format!("{route}{}", channel.replace('/', "%2F")), 1)
+                .parse()
+        {
+            *request.uri_mut() = escaped;
+            return;
+        }
+    }
+}
+
+/// The response to a subscription.
+pub(crate) struct Messages(Response);
+
+impl Messages {
+    /// Waits for the reply to the subscription. `replies` are in RESP2. The response ends after `duration`.
+    pub(crate) async fn new(
+        channel: &Channel,
+        mut replies: BoxStream<'static, Bytes>,
+        duration: Option<Duration>,
+    ) -> Messages {
+        let first = replies.next().await.unwrap_or_default();
+        if error_code(&first).is_some() {
+            return Messages(Reply::new(first, Encoding::Text).into_response());
+        }
+        let later = stream::unfold(replies, |mut replies| async move {
+            Some((timeout(KEEP_ALIVE_INTERVAL, replies.next()).await.unwrap_or(Some(Bytes::new()))?, replies))
+        });
+        let name = String::from_utf8_lossy(&channel.0).into_owned();
+        let frames = stream::iter([first]).chain(later).map(move |replies| frame(&name, &replies));
+        Messages(event_stream(frames, duration))
+    }
+}
+
+impl IntoResponse for Messages {
+    fn into_response(self) -> Response {
+        self.0
+    }
+}
+
+impl ApiResponse for Messages {
+    fn meta() -> MetaResponses {
+        event_stream_meta(
+            "A stream of server-sent events. The `data` of each has its fields, separated by commas.",
+        )
+    }
+
+    fn register(_: &mut Registry) {}
+}
+
+/// The events for the replies and messages of the subscription `name`, or a comment if there are none.
+fn frame(name: &str, replies: &[u8]) -> Bytes {
+    let mut frame = if replies.is_empty() { ":\n\n".to_owned() } else { String::new() };
+    let mut tokens = Tokens(replies);
+    while let Some(reply) = tokens.reply() {
+        let data = event(reply).unwrap_or_else(|error| format!("error,{name},{error}"));
+        write!(frame, "data: {data}\n\n").expect("a String takes all that is written");
+    }
+    // The memory budget counts the length of a frame, so it must have no spare capacity.
+    Bytes::from(frame.into_bytes().into_boxed_slice())
+}
+
+/// The data of an event, or the text of an error. Neither has a line break.
+fn event(reply: &[u8]) -> Result<String, String> {
+    let mut fields = Vec::new();
+    let mut count = None;
+    for token in Tokens(reply) {
+        match token {
+            Token::Error(text) => return Err(error_text(text).into_owned()),
+            Token::String(field) => fields.push(field),
+            Token::Integer(number) => count = Some(number.to_string()),
+            _ => {}
+        }
+    }
+    fields.extend(count.as_deref().map(str::as_bytes));
+    let message = fields.pop().unwrap_or_default();
+    let head = fields.join(&b',');
+    match (str::from_utf8(&head), str::from_utf8(message)) {
+        (Ok(head), Ok(text)) if !head.contains(LINE_BREAKS) => Ok(match text.contains(LINE_BREAKS) {
+            true => format!("{head},{}", Value::from(text)),
+            false => format!("{head},{text}"),
+        }),
+        _ => Err(format!(
+            "ERR a message to {} cannot be sent as text; in base64 it is {}",
+            fields.last().copied().unwrap_or_default().escape_ascii(),
+            STANDARD.encode(message)
+        )),
+    }
+}

@@ -1,0 +1,11 @@
+//! The documents of Upstash's REST protocol, which carries Redis commands and their RESP2 replies in JSON.
+//!
+//! Its errors are `{"error": "..."}` with the text of Redis, and no problem documents.
+
+mod commands;
+mod messages;
+mod replies;
+
+pub(super) use commands::{Command, Commands, UnusedBody};
+pub(super) use messages::{Channel, Messages, escape_channel};
+pub(super) use replies::{Encoding, ErrorBody, Replies, Reply, SyncToken, error_response};

@@ -1,0 +1,28 @@
+//! [`RedisSessions`]: lets the HTTP front-end run commands with the code of the Redis front-end.
+
+use bytes::Bytes;
+use futures_util::future::BoxFuture;
+use futures_util::stream::BoxStream;
+
+use crate::commands::Requests;
+use crate::raft::Consistency;
+use crate::service::context::Requester;
+
+/// The commands of one HTTP request.
+pub(crate) struct SessionCommands {
+    pub(crate) caller: Requester,
+    pub(crate) requests: Requests,
+    pub(crate) consistency: Consistency,
+    /// Whether they run between MULTI and EXEC.
+    pub(crate) is_atomic: bool,
+}
+
+/// Gives each call a Redis session of its own. All replies are in RESP2. This is a trait because front-ends do not import
+/// each other.
+pub(crate) trait RedisSessions: Send + Sync {
+    /// Returns a reply for each command. A transaction has only the reply of EXEC, or the error that has discarded it.
+    fn run_commands(&self, commands: SessionCommands) -> BoxFuture<'_, Bytes>;
+
+    /// Runs one SUBSCRIBE or PSUBSCRIBE. Each item has whole replies and messages. The last reply is an error.
+    fn subscribe(&self, caller: &Requester, request: Requests) -> BoxStream<'static, Bytes>;
+}
