@@ -10,7 +10,7 @@ use super::error::Error;
 use super::setup::Setup;
 use super::welcome::Welcome;
 use crate::clock::SystemClock;
-use crate::config::{Config, usage};
+use crate::config::{Config, system_bytes, usage};
 use crate::disk::{Real, SocketName, listen_at, listen_on};
 use crate::grpc::{self, Grpc};
 use crate::http::{self, AdminSocket, Server};
@@ -40,6 +40,7 @@ pub(super) async fn listen(setup: &Setup, gate: &Arc<Gate>, tasks: &Tasks) -> Re
     let Setup { config, extras, .. } = setup;
     // The probes of a proxy have its header, and must succeed until the last request has ended.
     tasks.spawn_last("proxies", extras.proxies.clone().resolve(tasks.ended()));
+    setup.redis.iter().for_each(|redis| gate.set_client_options(redis.values.client_options()));
     let has_http = setup.redis.as_ref().is_none_or(|redis| redis.has_http);
     let server = if has_http { Some(bind_http(config, gate, tasks).await?) } else { None };
     listen_to_probes(config, extras.proxies.clone(), gate, tasks).await?;
@@ -124,13 +125,19 @@ fn listen_to_redis_clients(
         return Ok((None, None));
     }
     let redis = ports.first().map(|port| ui::Redis { address: port.address(), is_encrypted: tls.is_some() });
-    let is_protected = setup.redis.as_ref().is_some_and(|redis| redis.is_protected);
-    let starts_with_login = setup.redis.as_ref().is_some_and(|redis| redis.needs_login());
-    let has_peers = config.peer.listen.is_some();
+    let server = setup.redis.as_ref();
+    let resp_extras = resp::Extras {
+        is_protected: server.is_some_and(|server| server.is_protected),
+        starts_with_login: server.is_some_and(|server| server.needs_login()),
+        has_peers: config.peer.listen.is_some(),
+        is_supervised: server.is_some_and(|server| server.notify_socket.is_some()),
+        system_bytes: system_bytes(&Real),
+        ..extras.resp
+    };
     let (plain, cluster_port) =
         resp::Server::on(ports, socket, config.resp.clone(), tls, Box::new(|| usage(&Real)))
             .with_neighbours(Neighbours::read(&Real))
-            .with_extras(resp::Extras { is_protected, starts_with_login, has_peers, ..extras.resp })
+            .with_extras(resp_extras)
             .behind(extras.proxies.clone())
             .split(Arc::clone(gate), tasks.stopped(), config.shutdown.deadline);
     let waits = setup.is_single_redis();

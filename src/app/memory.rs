@@ -50,7 +50,7 @@ impl MemorySampler {
             has_reported_others: false,
             client_peak: 0,
         };
-        gate.fit_clients(sampler.sizing.client_bytes());
+        gate.fit_clients(sampler.sizing.client_bytes(), sampler.sizing.backlog_bytes());
         sampler.read_group();
         sampler.sample(Duration::ZERO);
         sampler
@@ -86,7 +86,7 @@ impl MemorySampler {
                 "the memory limit of the container has changed"
             );
             self.node.resize_container(&self.sizing);
-            self.gate.fit_clients(self.sizing.client_bytes());
+            self.gate.fit_clients(self.sizing.client_bytes(), self.sizing.backlog_bytes());
             self.gate.set_pressure(Pressure::None);
         }
         let Some(container) = &self.container else { return };

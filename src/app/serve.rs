@@ -153,6 +153,7 @@ async fn run(loaded: Loaded, reread: Reread, setup: &Setup, raft: Handle) -> Res
     };
     // Drain first: whoever reads the log line below must find the node unready.
     gate.drain();
+    node.script_stops().set_stopping(true);
     if ended.is_err() {
         tasks.stop(Instant::now() + AFTER_FAILURE).await;
     }

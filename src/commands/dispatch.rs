@@ -9,7 +9,7 @@ use super::notify;
 use super::protocol::{Failure, Output};
 use super::spec::Plan;
 use crate::model::code::Code;
-use crate::model::{Key, Level, Mutation};
+use crate::model::{Level, Mutation};
 use crate::store::View;
 
 /// Checks the feature level, and the rights to the declared keys. Returns whether one of them is empty or overlong.
@@ -24,7 +24,7 @@ pub(super) fn admit(call @ Call { spec, request }: &Call<'_>, view: &mut View<'_
     for (access, key) in call.accesses() {
         view.authorize(access, key)?;
         view.locate(request.database, key)?;
-        has_invalid_key |= !Key::is_valid(key);
+        has_invalid_key |= !view.level().allows_key(key);
     }
     Ok(has_invalid_key)
 }
@@ -38,14 +38,19 @@ pub(super) fn dispatch(
 ) -> Result<(), Failure> {
     let has_invalid_key = admit(call, view)?;
     let mutations = view.mutations().len();
-    let lenient = if has_invalid_key { call.with_invalid_keys() } else { None };
+    let lenient = if has_invalid_key { call.with_invalid_keys(view.level()) } else { None };
+    if has_invalid_key && lenient.is_none() {
+        call.check_key_lengths(view.level())?;
+    }
     let result = run(lenient.as_ref().unwrap_or(call), view, leader, output);
     view.end_command();
     result?;
     if lenient.is_some() {
         // No node could decode the entry if a row were wrong. The error rolls the unit back.
         let mut written = view.mutations()[mutations..].iter().flat_map(Mutation::keys);
-        written.try_for_each(|key| Key::new(key.clone().into_bytes()).map(drop))?;
+        if written.any(|key| !view.level().allows_key(key.as_bytes())) {
+            return Err(Failure::INTERNAL);
+        }
     }
     if view.notifications().is_enabled() {
         notify::send(call, view, mutations);

@@ -5,7 +5,7 @@
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use tokio::time::{Duration, Instant};
+use tokio::time::Duration;
 
 use super::batch::{Call, Counts, Crossing, Replies, Status, Terms};
 use super::dispatch::dispatch;
@@ -24,6 +24,10 @@ const REPLY_TIME: Duration = Duration::from_millis(200);
 /// The reply of a script may exceed the client's memory for replies by this much, because a second run would hold up all
 /// writes again.
 const SCRIPT_OVERRUN_BYTES: usize = 16 << 20;
+
+/// The work of a script, if the node has the memory for the keys that it opens. It covers the search and the deletion of
+/// several million keys.
+const MAX_SCRIPT_WORK_BYTES: u64 = 2 << 30;
 
 /// The buffer for replies starts with this much for each command, because growing it costs more than a short reply does.
 const SHORT_REPLY_BYTES: usize = 16;
@@ -228,15 +232,21 @@ impl Evaluation<'_, '_> {
             self.view.trace();
         }
         let scripted = self.leader.filter(|_| calls.iter().any(|call| call.spec.scripting.is_some()));
-        let _armed = scripted.map(|leader| {
-            leader.watchdog.arm((Instant::now() + leader.scripts.max_time).min(leader.deadline - REPLY_TIME))
+        let armed = scripted.map(|leader| {
+            leader.watchdog.arm(leader.scripts.max_time, leader.deadline - REPLY_TIME, leader.shares_round)
         });
         if scripted.is_some() {
             self.output.set_max_bytes(self.terms.reply_bytes.saturating_add(SCRIPT_OVERRUN_BYTES));
+            self.view.max_work_bytes =
+                (self.view.spare_bytes / 2).clamp(MAX_READ_BYTES, MAX_SCRIPT_WORK_BYTES);
         }
         let ended = catch_unwind(AssertUnwindSafe(|| self.run_all(calls, start)));
         self.output.set_max_bytes(self.terms.reply_bytes);
-        let ended = ended.unwrap_or(Err(Setback::Failed(Failure::INTERNAL)));
+        self.view.max_work_bytes = MAX_READ_BYTES;
+        let ended = match armed {
+            Some(armed) if armed.has_yielded() => Err(Setback::Deferred),
+            _ => ended.unwrap_or(Err(Setback::Failed(Failure::INTERNAL))),
+        };
         if let Some(scope) = self.view.take_crossing()
             && matches!(ended, Ok(()) | Err(Setback::Failed(_)))
             && self.target(calls) != Target::CrossSlot
@@ -277,7 +287,7 @@ impl Evaluation<'_, '_> {
             }
             drains &= self.run(call)?;
             if (self.output.wanted_bytes() - start) as u64 > MAX_READ_BYTES {
-                return Err(Fault::TooMuchWork.into());
+                return Err(Fault::TooMuchWork(MAX_READ_BYTES).into());
             }
         }
         if has_origin {
@@ -324,6 +334,8 @@ impl Evaluation<'_, '_> {
 
 #[cfg(test)]
 mod tests {
+    use tokio::time::Instant;
+
     use super::*;
     use crate::commands::leader::{Census, ScriptConfig, Turns, Watchdog};
     use crate::commands::protocol::Requests;
@@ -346,10 +358,12 @@ mod tests {
             tap: &Default::default(),
             turns: &Turns::default(),
             watchdog: &Watchdog::default(),
-            scripts: ScriptConfig { max_time: Duration::from_secs(60), ..ScriptConfig::default() },
+            scripts: ScriptConfig { max_time: Duration::from_secs(60), ..ScriptConfig::default() }
+                .with_millis(None),
             info: None,
             called: &Default::default(),
             deadline: Instant::now() + Duration::from_secs(60),
+            shares_round: false,
         };
         let requests = Requests::of(&[&b"EVAL"[..], b"return string.rep('x', 100000)", b"0"]);
         let request = requests.iter().next().unwrap();

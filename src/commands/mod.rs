@@ -56,12 +56,14 @@ pub(crate) use control::generic::wait_timeout;
 pub(crate) use control::pubsub::check_channel;
 pub(crate) use control::search::ScanOptions;
 pub(crate) use control::server::write_time;
-pub(crate) use control::settings::parse_setting;
+pub(crate) use control::settings::{parse_setting, parse_size};
 pub(crate) use data::{Conflict, Offer, Verdict, VictimRequest, cardinality, hyperloglog_registers};
 pub(crate) use describe::{check_search, describer};
 pub(crate) use evaluate::{Pace, evaluate};
 pub use leader::ScriptConfig;
-pub(crate) use leader::{Census, Leader, REPORT_INTERVAL, Report, ScriptStops, Tap, Turn, Turns, Watchdog};
+pub(crate) use leader::{
+    Census, Leader, REPORT_INTERVAL, Report, ScriptLimits, ScriptStops, Tap, Turn, Turns, Watchdog,
+};
 pub(crate) use leader::{InfoSource, ScriptCall, ScriptCalls};
 pub(crate) use lua::Stop;
 pub use page::command_table;

@@ -123,10 +123,11 @@ impl Offline {
             tap: &Default::default(),
             turns: &Default::default(),
             watchdog: &Default::default(),
-            scripts,
+            scripts: scripts.with_millis(None),
             info: None,
             called: &Default::default(),
             deadline: Instant::now() + scripts.max_time,
+            shares_round: false,
         };
         self.apply(with_call(words, |call| self.evaluate(&call, Some(&leader), NOW))??);
         Ok(())

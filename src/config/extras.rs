@@ -65,6 +65,8 @@ impl Extras {
                 is_protected: false,
                 starts_with_login: false,
                 has_peers: false,
+                is_supervised: false,
+                system_bytes: 0,
                 close_on_unknown_outcome: raw.resp.close_on_unknown_outcome,
                 glide_replicas: raw.resp.glide_replicas && !has_balancer,
                 notifies_by_shard: match raw.resp.cluster_notifications.as_str() {

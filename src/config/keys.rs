@@ -383,7 +383,7 @@ const AFTER_STORE: &[Key] = &[
         "Record requests that take at least this long in the slow log; 0 disables it",
     ),
     key("scripts.max_time_ms", "2000", "Maximum time of a Lua script; writes wait while a script runs"),
-    key("scripts.max_memory_bytes", "64MiB", "Maximum memory of a Lua script"),
+    key("scripts.max_memory_bytes", "256MiB", "Maximum memory of a Lua script"),
     key(
         "watch.buffer_bytes",
         "16MiB",

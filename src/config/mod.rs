@@ -49,4 +49,5 @@ pub use size::Size;
 pub(crate) use sizing::{available_cores, place_sizing, sized_values};
 pub use threads::Threads;
 pub(crate) use usage::Anonymous;
+pub(crate) use usage::system_bytes;
 pub use usage::usage;

@@ -27,6 +27,11 @@ pub fn usage(disk: &dyn Disk) -> Usage {
     }
 }
 
+/// The memory of the machine. Zero without `/proc`.
+pub(crate) fn system_bytes(disk: &dyn Disk) -> u64 {
+    bytes(&text(disk, Path::new("/proc/meminfo")).unwrap_or_default(), "MemTotal:").unwrap_or(0)
+}
+
 /// The memory of this process that is no mapped file. Zero without `/proc`.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Anonymous {

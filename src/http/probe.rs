@@ -40,7 +40,7 @@ impl Head {
         let if_absent = IfAbsent::parse(&request, "If-None-Match");
         let known = Known::parse(&request, "If-None-Match");
         Some(Head {
-            key: Key::parse(&request, "key").ok(),
+            key: <Key as Parameter>::parse(&request, "key").ok(),
             ttl: Option::<Ttl>::parse(&request, "ttl_ms").ok(),
             consistency: Option::<Consistency>::parse(&request, "consistency").ok(),
             pages: Prefix::parse(&request, "prefix").is_ok()

@@ -8,8 +8,8 @@ use super::limits::{MAX_TRANSACTION_BYTES, MAX_TRANSACTION_COMMANDS};
 use super::message::Notifications;
 use super::shard::{Operation, ShardChange};
 use super::{
-    AccountChange, Database, Key, Level, Policy, Principal, RegistryChange, Settings, SettingsChange,
-    Timestamp, Ttl, Version,
+    AccountChange, Key, Level, Policy, Principal, RegistryChange, Settings, SettingsChange, Timestamp, Ttl,
+    Version,
 };
 
 /// The new deadline of a key that a command writes.
@@ -278,11 +278,6 @@ impl Transaction {
     /// The keys of its commands and checks.
     pub(crate) fn keys(&self) -> impl Iterator<Item = &Key> {
         self.commands.iter().filter_map(Command::key).chain(self.checks.iter().map(|check| &check.key))
-    }
-
-    /// Whether it names a key outside the default database.
-    pub(crate) fn has_other_database(&self) -> bool {
-        self.keys().any(|key| key.database() != Database::DEFAULT)
     }
 
     /// Whether the transaction is within the limits.

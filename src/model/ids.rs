@@ -81,8 +81,10 @@ impl Level {
     pub(crate) const LAST_RESORT: Level = Level(8);
     /// Adds values and commands that exceed a transaction of the log.
     pub(crate) const LONG_VALUES: Level = Level(8);
+    /// Adds keys above 4,096 bytes.
+    pub(crate) const LONG_KEYS: Level = Level(9);
     /// This binary's highest level.
-    pub const LATEST: Level = Level::ANNOUNCE;
+    pub const LATEST: Level = Level::LONG_KEYS;
 
     /// The error text for a `subject` that needs this level in a cluster that is below it.
     pub(crate) fn requirement(self, subject: &str) -> String {

@@ -1,11 +1,11 @@
-//! Keys: 1 to 4,096 bytes of anything.
+//! Keys: 1 to 65,535 bytes of anything. One above 4,096 bytes is long, and needs feature level 9.
 
 use std::fmt;
 
 use bytes::Bytes;
 
 use super::Database;
-use super::limits::MAX_KEY_BYTES;
+use super::limits::{MAX_KEY_BYTES, MAX_LONG_KEY_BYTES};
 
 /// A key, checked for its length when it is made.
 ///
@@ -30,21 +30,27 @@ pub enum KeyError {
 impl Key {
     /// Takes over `bytes` if they are 1 to [`MAX_KEY_BYTES`] long.
     pub fn new(bytes: impl Into<Bytes>) -> Result<Key, KeyError> {
-        let bytes = bytes.into();
+        Key::of_at_most(bytes.into(), MAX_KEY_BYTES)
+    }
+
+    /// As [`Key::new`], but also takes a long key. The service rejects that below its feature level.
+    pub(crate) fn parse(bytes: impl Into<Bytes>) -> Result<Key, KeyError> {
+        Key::of_at_most(bytes.into(), MAX_LONG_KEY_BYTES)
+    }
+
+    #[inline]
+    pub(super) fn of_at_most(bytes: Bytes, max_bytes: usize) -> Result<Key, KeyError> {
         match bytes.len() {
             0 => Err(KeyError::Empty),
-            1..=MAX_KEY_BYTES => Ok(Key { database: Database::DEFAULT, bytes }),
-            length => Err(KeyError::TooLarge(length)),
+            length if length > max_bytes => Err(KeyError::TooLarge(length)),
+            _ => Ok(Key::unchecked(bytes)),
         }
     }
 
-    /// A key of any length. One that is not [valid](Key::is_valid) is always absent, and must not leave a view.
+    /// A key of any length. One that its level does not [allow](super::Level::allows_key) is always absent, and must not
+    /// leave a view.
     pub(crate) fn unchecked(bytes: Bytes) -> Key {
         Key { database: Database::DEFAULT, bytes }
-    }
-
-    pub(crate) fn is_valid(bytes: &[u8]) -> bool {
-        (1..=MAX_KEY_BYTES).contains(&bytes.len())
     }
 
     /// Its database and its bytes, which together decide its shard.

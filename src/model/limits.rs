@@ -8,8 +8,11 @@ use super::Level;
 /// connection more likely belongs to a client that wants no reply than to one that has timed out.
 pub(crate) const MAX_UNCHECKED_DELAY: Duration = Duration::from_millis(500);
 
-/// Longest key, in bytes.
+/// Longest key below feature level 9, and longest prefix of a search, in bytes.
 pub const MAX_KEY_BYTES: usize = 4_096;
+
+/// Longest key from feature level 9 on. Events and held pops store its length in two bytes.
+pub(crate) const MAX_LONG_KEY_BYTES: usize = u16::MAX as usize;
 
 /// The setting `max_value_bytes` in [`Settings::default`](super::Settings): 8 MiB.
 pub const DEFAULT_MAX_VALUE_BYTES: u64 = 8 << 20;
@@ -57,8 +60,11 @@ pub const MAX_SCAN_BYTES: usize = 1 << 20;
 /// Most slots that one page of a scan visits, under one hold of the lock.
 pub const MAX_SCAN_SLOTS: usize = 10_000;
 
-/// Longest channel or pattern: the notification channel of the longest key fits.
-pub(crate) const MAX_CHANNEL_BYTES: usize = MAX_KEY_BYTES + 64;
+/// Longest channel: the notification channel of the longest key fits.
+pub(crate) const MAX_CHANNEL_BYTES: usize = MAX_LONG_KEY_BYTES + 64;
+
+/// Longest pattern of channels. Matching takes time in the product of both lengths.
+pub(crate) const MAX_PATTERN_BYTES: usize = MAX_KEY_BYTES + 64;
 
 /// Longest script or library.
 pub(crate) const MAX_SCRIPT_BYTES: usize = 1 << 20;
@@ -84,7 +90,28 @@ pub const MAX_LABEL_BYTES: usize = 200;
 /// Most bytes of values that one request reads or computes: 128 MiB. A short request can name a long value many times.
 pub const MAX_READ_BYTES: u64 = 128 << 20;
 
+/// The error text for a key of `length` bytes.
+pub(crate) fn key_too_large(length: usize) -> String {
+    let limit = format!("the key has {length} bytes; the maximum is");
+    match length {
+        ..=MAX_LONG_KEY_BYTES => {
+            format!("{limit} {MAX_KEY_BYTES}: {}", Level::LONG_KEYS.requirement("a longer key"))
+        }
+        _ => format!("{limit} {MAX_LONG_KEY_BYTES}"),
+    }
+}
+
 impl Level {
+    pub(crate) fn max_key_bytes(self) -> usize {
+        if self < Level::LONG_KEYS { MAX_KEY_BYTES } else { MAX_LONG_KEY_BYTES }
+    }
+
+    /// Whether a store can have this key. A short one needs no look at the level.
+    #[inline]
+    pub(crate) fn allows_key(self, key: &[u8]) -> bool {
+        (1..=MAX_KEY_BYTES).contains(&key.len()) || (1..=self.max_key_bytes()).contains(&key.len())
+    }
+
     /// The highest value of the setting `max_value_bytes`.
     pub(crate) fn max_value_bytes(self) -> u64 {
         if self < Level::LONG_VALUES { MAX_VALUE_BYTES } else { MAX_LONG_VALUE_BYTES }

@@ -5,6 +5,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::os::fd::AsFd;
 use std::task::{Context, Poll};
+use std::time::Duration;
 
 use futures_util::future::{BoxFuture, FutureExt, TryFutureExt};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
@@ -70,6 +71,10 @@ pub trait Stream: AsyncRead + AsyncWrite + Unpin + Send + Sync + 'static {
     /// Holds back the last bytes until the shutdown, so that the client gets both in one packet.
     #[doc(hidden)]
     fn cork(&self) {}
+
+    /// Sets the idle time before the first keepalive. Zero turns them off.
+    #[doc(hidden)]
+    fn set_keep_alive(&self, _idle: Duration) {}
 
     /// The next byte, which stays in the stream. `None` if there is none, or if only a read can tell.
     #[doc(hidden)]

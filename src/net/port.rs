@@ -27,6 +27,9 @@ const BACKLOG: u32 = 4_096;
 /// clients that vanished without a word would keep their places for ever. The same time as in Redis.
 pub const KEEP_ALIVE: Duration = Duration::from_secs(300);
 
+/// The longest such time that Linux takes.
+const MAX_KEEP_ALIVE: Duration = Duration::from_secs(32_767);
+
 /// Longest TLS handshake of a client.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -149,6 +152,14 @@ impl Stream for Socket {
     fn cork(&self) {
         // After a failure the close has a packet of its own.
         _ = rustix::net::sockopt::set_tcp_cork(self.tcp(), true);
+    }
+
+    fn set_keep_alive(&self, idle: Duration) {
+        // After a failure the time of the listener stays.
+        _ = match idle {
+            Duration::ZERO => rustix::net::sockopt::set_socket_keepalive(self.tcp(), false),
+            _ => set_tcp_keepidle(self.tcp(), idle.min(MAX_KEEP_ALIVE)),
+        };
     }
 
     fn is_encrypted(&self) -> bool {

@@ -76,6 +76,8 @@ pub(crate) struct Context<'a> {
     pub(crate) principal: &'a Principal,
     pub(crate) started: Instant,
     pub(crate) deadline: Instant,
+    /// The part of the time until the deadline that is for the operation's own work.
+    work_time: Duration,
 }
 
 impl<'a> Context<'a> {
@@ -84,12 +86,24 @@ impl<'a> Context<'a> {
         let started = Instant::now();
         let own = started + timeout;
         let deadline = requester.deadline.map_or(own, |deadline| deadline.min(own));
-        Context { requester, principal: &requester.principal, started, deadline }
+        Context { requester, principal: &requester.principal, started, deadline, work_time: Duration::ZERO }
     }
 
     /// An operation of the node itself.
     pub(super) fn of_node(deadline: Instant) -> Context<'static> {
-        Context { requester: &NODE, principal: &NODE.principal, started: Instant::now(), deadline }
+        Context {
+            requester: &NODE,
+            principal: &NODE.principal,
+            started: Instant::now(),
+            deadline,
+            work_time: Duration::ZERO,
+        }
+    }
+
+    /// Moves the deadline by the time for long work. Without a leader, the operation still ends at the old one.
+    pub(super) fn allow_work(&mut self, time: Duration) {
+        self.deadline += time;
+        self.work_time += time;
     }
 
     /// The same operation with the rights of the principal that a batch or another shard's message names.
@@ -98,9 +112,10 @@ impl<'a> Context<'a> {
     }
 
     pub(super) fn write_options(&self) -> WriteOptions<'a> {
+        let without_work = || (!self.work_time.is_zero()).then(|| self.deadline - self.work_time);
         WriteOptions {
             deadline: self.deadline,
-            failover_deadline: self.requester.failover_deadline,
+            failover_deadline: self.requester.failover_deadline.or_else(without_work),
             liveness: self.requester.liveness.as_deref(),
             tag: self.requester.tag,
         }

@@ -6,7 +6,7 @@ use super::outage::Outage;
 use super::request::Removal;
 use crate::commands::Failure;
 use crate::model::code::Code;
-use crate::model::limits::{MAX_KEY_BYTES, MAX_VALUE_BYTES};
+use crate::model::limits::{MAX_VALUE_BYTES, key_too_large};
 use crate::model::{Denial, InvalidDatabase, InvalidPosition, KeyError, PermissionError, Version};
 use crate::raft::{self, AdminError, Fault};
 
@@ -23,7 +23,7 @@ pub enum Error {
     #[error("{0}")]
     InvalidArgument(String),
     /// The key is too long.
-    #[error("the key has {0} bytes; the maximum is {MAX_KEY_BYTES}")]
+    #[error("{}", key_too_large(*.0))]
     KeyTooLarge(usize),
     /// The value is longer than the setting `max_value_bytes`.
     #[error("the value exceeds the maximum of {limit_bytes} bytes (max_value_bytes){}", value_advice(*limit_bytes))]

@@ -24,6 +24,7 @@ mod analysis;
 mod backup;
 mod blocking;
 mod caller;
+mod client_options;
 mod cluster;
 mod config;
 mod context;
@@ -61,8 +62,9 @@ pub(crate) use backup::{BackupSchedule, BackupStatus, Standing};
 pub(crate) use blocking::{OpenPop, Waiter};
 pub(crate) use caller::Forwarded;
 pub use caller::{Caller, Origin, SessionChange};
-pub(crate) use cluster::EvictionView;
+pub(crate) use client_options::{ClientOptions, OutputLimit, OutputLimits};
 pub use cluster::{ClusterView, MAX_VOTERS, MemberState, Quorum};
+pub(crate) use cluster::{EvictionView, NoReply};
 pub use config::Config;
 pub(crate) use context::Requester;
 pub(crate) use error::Rejection;
@@ -99,7 +101,7 @@ pub use crate::commands::{ScriptConfig, integer};
 pub(crate) use crate::history::SlowDetails;
 pub use crate::history::{Audit, FIGURES, Kind, Sample, Slow};
 pub use crate::model::code::Code;
-pub(crate) use crate::raft::message::HistoryEntry;
+pub(crate) use crate::raft::message::{ClientsReply, ClientsRequest, HistoryEntry, Invalidations};
 pub(crate) use crate::raft::{
     Base, ClassStats, Collection, Fault, KeyScan, Latencies, Latency, Liveness, Stream,
 };

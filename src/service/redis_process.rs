@@ -2,9 +2,12 @@
 //!
 //! They belong to the layers above the service, so the front-ends reach them through this trait.
 
+use std::path::Path;
+
 use futures_util::future::BoxFuture;
 
 use super::access::DeclaredUsers;
+use super::client_options::ClientOptions;
 use super::error::Error;
 use crate::raft::Saves;
 
@@ -50,6 +53,11 @@ pub(crate) trait RedisProcess: Send + Sync {
 
     /// Takes a value that has passed the check.
     fn set_directive(&self, name: &str, value: &str);
+
+    fn client_options(&self) -> ClientOptions;
+
+    /// The absolute path of the `redis.conf`, if there is one.
+    fn config_file(&self) -> Option<&Path>;
 
     /// Reads the `aclfile`. `None` if there is none.
     fn read_users(&self) -> Option<Result<DeclaredUsers, Error>>;

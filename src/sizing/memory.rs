@@ -91,6 +91,11 @@ impl Sizing {
         (self.container() / 8).min(128 * MIB)
     }
 
+    /// The messages that wait for subscribers beyond that budget, if `client-output-buffer-limit` asks for it.
+    pub(crate) fn backlog_bytes(&self) -> u64 {
+        self.container() / 8
+    }
+
     /// The entries in flight between a leader and one follower.
     pub(crate) fn replication_bytes(&self) -> u32 {
         (self.container() / 32).clamp(MIB, 32 * MIB) as u32

@@ -335,7 +335,7 @@ impl Store {
         let exported = places.into_iter().filter_map(|place| {
             let record = self.databases.at(place);
             self.shard().filter(|shard| shard.slot(place.database, record.key()).is_in(slots))?;
-            let key = Key::new(record.key().to_vec()).ok()?.in_database(place.database);
+            let key = Key::parse(record.key().to_vec()).ok()?.in_database(place.database);
             Some((key, Stored::new(&record, place.database.slot(record.slot()))))
         });
         (exported.collect(), next)

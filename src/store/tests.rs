@@ -455,7 +455,7 @@ fn a_copy_counts_as_work() {
     view.act_as(Rights::All.permit());
     let copies = (0..100).map(|n| view.copy(&key(0, "a"), &key(0, &n.to_string())));
     assert_eq!(copies.take_while(Result::is_ok).count(), 31);
-    assert_eq!(view.check(), Err(Fault::TooMuchWork));
+    assert_eq!(view.check(), Err(Fault::TooMuchWork(crate::model::limits::MAX_READ_BYTES)));
 }
 
 /// Goal: from level 6 on, splices and a new deadline copy no long string, in the view or at apply. Events still have its

@@ -2,7 +2,8 @@
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode, percent_encode};
 
-use crate::model::{Database, InvalidDatabase};
+use crate::model::limits::MAX_KEY_BYTES;
+use crate::model::{Database, InvalidDatabase, sha1_hex};
 use crate::service::Error;
 
 /// Characters that a query escapes. The others stay as they are, so that people can read an address.
@@ -21,6 +22,11 @@ const SEGMENT: &AsciiSet = &QUERY.add(b'/');
 
 /// Most fields that are read: more than any page sends. An empty field takes far more memory than its two bytes.
 const MAX_FIELDS: usize = 64;
+
+/// The fields that name a key. An address has no room for a long key, so it has its start, and its SHA-1 in a second field.
+pub(super) const KEY_FIELDS: [&str; 2] = ["key", "past"];
+pub(super) const DIGEST_SUFFIX: &str = "_sha1";
+const KEPT_KEY_BYTES: usize = 512;
 
 /// The fields of a query or a form, in order. They may hold passwords, so there is no `Debug`.
 #[derive(Clone, Default)]
@@ -50,6 +56,11 @@ impl Fields {
     /// The value of a field.
     pub(super) fn bytes(&self, name: &str) -> Option<&[u8]> {
         self.0.iter().find(|(known, _)| known == name).map(|(_, value)| value.as_slice())
+    }
+
+    /// Replaces the value of a field.
+    pub(super) fn replace(&mut self, name: &str, value: &[u8]) {
+        self.0.iter_mut().filter(|(known, _)| known == name).for_each(|(_, old)| *old = value.to_vec());
     }
 
     /// The values of a repeated field.
@@ -89,7 +100,12 @@ pub(super) fn link(path: &str, fields: &[(&str, &[u8])]) -> String {
         link.push(if link.len() == path.len() { '?' } else { '&' });
         link.push_str(name);
         link.push('=');
-        link.extend(percent_encode(value, QUERY));
+        if KEY_FIELDS.contains(name) && value.len() > MAX_KEY_BYTES {
+            link.extend(percent_encode(&value[..KEPT_KEY_BYTES], QUERY));
+            link.extend(["&", name, DIGEST_SUFFIX, "=", &sha1_hex(value)]);
+        } else {
+            link.extend(percent_encode(value, QUERY));
+        }
     }
     link
 }

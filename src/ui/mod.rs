@@ -38,6 +38,7 @@ mod health;
 mod keys;
 mod life;
 mod live;
+mod long_keys;
 mod notice;
 mod pages;
 mod slots;

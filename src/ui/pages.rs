@@ -10,6 +10,7 @@ use poem::{Endpoint, EndpointExt, Request, Response, Result};
 use super::context::{Context, NodeCommands, Redis};
 use super::frame::{nowhere, own_path, see_other, trouble, wants_page};
 use super::health::Pulse;
+use super::long_keys;
 use super::visit::{THEME_COOKIE, Theme, Visit};
 use super::{accounts, analysis, assets, cluster, console, events, keys, live, slow, stats};
 use crate::boxed::boxed;
@@ -189,6 +190,7 @@ impl Pages {
 
     async fn answer(&self, request: &mut Request, visit: &mut Visit) -> Result<Response, Error> {
         let path = request.uri().path().to_owned();
+        long_keys::expand(&self.context.gate, visit).await?;
         if *request.method() != Method::POST {
             return self.read(&path, visit).await;
         }

@@ -109,6 +109,29 @@ def glide(ports):
     client.close()
 
 
+def glide_cluster(ports):
+    """GLIDE's cluster client wants the same map from most nodes, and goes on after a change of leader."""
+    from glide_sync import GlideClusterClient, GlideClusterClientConfiguration, NodeAddress
+
+    def masters():
+        clients = [redis.Redis(port=port, lib_name="GlidePy") for port in ports]
+        return {client.execute_command("CLUSTER", "SLOTS")[0][2][1] for client in clients}
+
+    (master,) = masters()
+    client = GlideClusterClient.create(GlideClusterClientConfiguration([NodeAddress("127.0.0.1", ports[2])]))
+    client.set("glide", "before")
+    process = int(os.environ["KVORUM_PROCESSES"].split()[ports.index(master)])
+    os.kill(process, signal.SIGSTOP)
+    try:
+        follower = redis.Redis(port=ports[ports.index(master) - 1])
+        wait_until("a new leader", lambda: follower.set("glide", "after"), retry_on=[redis.RedisError])
+    finally:
+        os.kill(process, signal.SIGCONT)
+    wait_until("one new master", lambda: len(masters() - {master}) == len(masters()) == 1, retry_on=[redis.RedisError])
+    assert client.get("glide") == b"after"
+    client.close()
+
+
 def django(ports):
     """Django's own cache backend."""
     from django.conf import settings
@@ -286,6 +309,7 @@ CHECKS = [
     bullmq_jobs,
     pytest_redis,
     glide,
+    glide_cluster,
     django,
     flask,
     shell,

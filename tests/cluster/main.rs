@@ -8,6 +8,7 @@ mod harness;
 
 mod bucket;
 mod calm;
+mod client_ids;
 mod diagnostics;
 mod engine;
 mod failover;

@@ -32,6 +32,13 @@ impl Link {
         Link { reader: BufReader::new(Box::new(copy)), writer: Box::new(stream) }
     }
 
+    /// Starts with the header of a proxy.
+    pub(crate) fn through_proxy(address: SocketAddr) -> Link {
+        let mut link = Link::to_address(address);
+        link.writer.write_all(b"PROXY TCP4 192.0.2.1 192.0.2.2 4711 6379\r\n").expect("the server reads");
+        link
+    }
+
     pub(crate) fn to_socket(path: &Path) -> Link {
         let stream = UnixStream::connect(path).expect("the server listens");
         stream.set_read_timeout(Some(PATIENCE)).expect("a socket");

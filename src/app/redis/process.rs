@@ -1,5 +1,6 @@
 //! [`Process`]: follows the directives of a running `redis-server`: its save points, CONFIG SET, and its stop.
 
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,7 +15,7 @@ use crate::config::{self, RedisServer, RedisValues, SavePoint, closes_default_us
 use crate::disk::Real;
 use crate::raft::Saves;
 use crate::redis_files::Saver;
-use crate::service::{DeclaredUsers, Error, RedisFile, RedisProcess, Shutdown};
+use crate::service::{ClientOptions, DeclaredUsers, Error, RedisFile, RedisProcess, Shutdown};
 use crate::telemetry;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
@@ -169,6 +170,7 @@ impl RedisProcess for Process {
     fn set_directive(&self, name: &str, value: &str) {
         let was_append_only = self.is_append_only();
         self.values.lock().set(name, value);
+        RedisValues::warning(name, value).inspect(|warning| tracing::warn!("{warning}"));
         if self.is_append_only() && !was_append_only {
             drop(self.save(RedisFile::AppendOnly));
         }
@@ -177,6 +179,14 @@ impl RedisProcess for Process {
         {
             tracing::warn!(error, "the log level is unchanged");
         }
+    }
+
+    fn client_options(&self) -> ClientOptions {
+        self.values.lock().client_options()
+    }
+
+    fn config_file(&self) -> Option<&Path> {
+        self.server.config_file.as_deref()
     }
 
     fn read_users(&self) -> Option<Result<DeclaredUsers, Error>> {

@@ -49,7 +49,7 @@ pub(crate) const COMMANDS: Family = Family::new("connection", &[
     row("client|trackinginfo", 2, "", "6.2.0", "noscript loading stale connection")
         .summary("Returns the tracking state of this connection").control(Control::ClientTrackinginfo),
     row("client|unblock", -3, "client-id [TIMEOUT | ERROR]", "5.0.0", "admin noscript loading stale connection")
-        .summary("Ends the wait of a blocked client of this node").control(Control::ClientUnblock),
+        .summary("Ends the wait of a blocked client").control(Control::ClientUnblock),
     row("client|unpause", 2, "", "6.2.0", "admin noscript loading stale connection")
         .summary("Resumes command processing after CLIENT PAUSE").control(Control::ClientUnpause),
     row("echo", 2, "message", "1.0.0", "loading stale fast connection never_waits")

@@ -6,7 +6,7 @@ use crate::commands::glob;
 use crate::commands::leader::Leader;
 use crate::commands::protocol::{Failure, Output, Request};
 use crate::commands::spec::{Control, Family, Spread, row};
-use crate::model::limits::MAX_CHANNEL_BYTES;
+use crate::model::limits::{MAX_CHANNEL_BYTES, MAX_PATTERN_BYTES};
 use crate::model::{Access, Level, Message, Scope};
 use crate::store::{Fault, View};
 
@@ -48,11 +48,11 @@ pub(crate) const COMMANDS: Family = Family::new("pubsub", &[
 ]).needs(Level::TYPES);
 
 /// Checks the length of a channel or pattern.
-pub(crate) fn check_channel(name: &[u8]) -> Result<(), Failure> {
-    if name.len() > MAX_CHANNEL_BYTES {
-        return Err(Failure::new(format!(
-            "ERR a channel or pattern may have at most {MAX_CHANNEL_BYTES} bytes"
-        )));
+pub(crate) fn check_channel(scope: Scope, name: &[u8]) -> Result<(), Failure> {
+    let (kind, max_bytes) =
+        if scope == Scope::Pattern { ("pattern", MAX_PATTERN_BYTES) } else { ("channel", MAX_CHANNEL_BYTES) };
+    if name.len() > max_bytes {
+        return Err(Failure::new(format!("ERR a {kind} may have at most {max_bytes} bytes")));
     }
     Ok(())
 }
@@ -64,7 +64,7 @@ fn publish(
     output: &mut Output,
 ) -> Result<(), Failure> {
     let (is_sharded, channel, payload) = (request.is(0, "SPUBLISH"), request.share(1), request.share(2));
-    check_channel(&channel)?;
+    check_channel(Scope::Channel, &channel)?;
     if payload.len() as u64 > view.max_value_bytes() {
         return Err(Failure::TOO_LONG);
     }

@@ -14,7 +14,7 @@ pub(crate) fn parse_setting(setting: &Setting, word: &[u8]) -> Result<SettingVal
     let is = |text: &str| word.eq_ignore_ascii_case(text.as_bytes());
     Ok(match setting.kind {
         SettingType::Size => {
-            SettingValue::Number(bytes(&String::from_utf8_lossy(word)).ok_or(NO_SIZE)?.into())
+            SettingValue::Number(parse_size(&String::from_utf8_lossy(word)).ok_or(NO_SIZE)?.into())
         }
         SettingType::Integer if is("default") && setting.is_in_registry() => SettingValue::Unset,
         SettingType::Integer => {
@@ -40,7 +40,7 @@ pub(crate) fn parse_setting(setting: &Setting, word: &[u8]) -> Result<SettingVal
 }
 
 /// A size as redis.conf has it: `100`, `1k`, `1kb`, `5mb`, `2gb`.
-fn bytes(text: &str) -> Option<u64> {
+pub(crate) fn parse_size(text: &str) -> Option<u64> {
     let text = text.to_lowercase();
     let digits = text.trim_end_matches(|c: char| !c.is_ascii_digit());
     let unit = match text.get(digits.len()..)? {
@@ -65,7 +65,7 @@ mod tests {
         let cases = [("100", Some(100)), ("1k", Some(1_000)), ("1KB", Some(1_024)), ("2gb", Some(2 << 30))];
         for (text, wanted) in cases.into_iter().chain([("", None), ("x", None), ("1tb", None), ("-1", None)])
         {
-            assert_eq!(bytes(text), wanted, "{text}");
+            assert_eq!(parse_size(text), wanted, "{text}");
         }
     }
 }

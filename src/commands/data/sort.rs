@@ -72,7 +72,7 @@ impl<'a> Pattern<'a> {
         view.spend(
             LOOKUP_BYTES + ((prefix.len() + suffix.len() + field.map_or(0, <[u8]>::len)) / NAME_BYTES) as u64,
         )?;
-        let Ok(key) = Key::new([prefix, element, suffix].concat()) else { return Ok(None) };
+        let Ok(key) = Key::parse([prefix, element, suffix].concat()) else { return Ok(None) };
         let value = match (view.get_once(&key.in_database(database))?.map(|entry| entry.value), field) {
             (Some(Value::String(string)), None) => Some(string.to_vec()),
             (Some(Value::Collection(hash)), Some(field)) if hash.kind() == Kind::Hash => {

@@ -8,7 +8,7 @@ use super::calls::ScriptCalls;
 use super::census::Census;
 use super::tap::Tap;
 use super::turns::Turns;
-use super::watchdog::{ScriptConfig, Watchdog};
+use super::watchdog::{ScriptLimits, Watchdog};
 use crate::commands::lua::Stop;
 use crate::commands::protocol::{Failure, Request};
 use crate::model::Listing;
@@ -27,12 +27,14 @@ pub(crate) struct Leader<'a> {
     pub(crate) tap: &'a Tap,
     pub(crate) turns: &'a Turns,
     pub(crate) watchdog: &'a Watchdog,
-    pub(crate) scripts: ScriptConfig,
+    pub(crate) scripts: ScriptLimits,
     /// `None` until the node serves clients.
     pub(crate) info: Option<&'a InfoSource>,
     pub(crate) called: &'a ScriptCalls,
     /// The time at which the client of the batch stops waiting.
     pub(crate) deadline: Instant,
+    /// Whether the replies of earlier batches wait for the end of this round.
+    pub(crate) shares_round: bool,
 }
 
 /// Counts a script that was stopped, and returns its error.

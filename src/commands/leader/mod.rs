@@ -13,4 +13,4 @@ pub(crate) use context::{InfoSource, Leader, stopped};
 pub(crate) use tap::Tap;
 pub(crate) use turns::{Turn, Turns};
 pub use watchdog::ScriptConfig;
-pub(crate) use watchdog::{ScriptStops, Watchdog};
+pub(crate) use watchdog::{ScriptLimits, ScriptStops, Watchdog};

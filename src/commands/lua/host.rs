@@ -21,6 +21,12 @@ pub(crate) trait Host {
 pub(crate) enum Stop {
     /// The script passed its time limit.
     Time,
+    /// The deadline of its request comes before that limit.
+    Deadline,
+    /// The node is stopping.
+    Shutdown,
+    /// The script delays the other batches of its round. It runs again in a round of its own.
+    Yield,
     /// The script passed its memory limit.
     Memory,
     /// A client killed the script.

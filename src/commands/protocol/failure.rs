@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use super::request::Request;
 use crate::model::code::Code;
-use crate::model::limits::MAX_READ_BYTES;
+use crate::model::limits::key_too_large;
 use crate::model::{Denial, KeyError, Level, Outcome};
 use crate::store::Fault;
 
@@ -136,7 +136,10 @@ impl Failure {
 
 impl From<KeyError> for Failure {
     fn from(error: KeyError) -> Failure {
-        Failure::new(format!("ERR {error}"))
+        match error {
+            KeyError::TooLarge(length) => Failure::new(format!("ERR {}", key_too_large(length))),
+            KeyError::Empty => Failure::new(format!("ERR {error}")),
+        }
     }
 }
 
@@ -148,9 +151,9 @@ impl From<Fault> for Failure {
             Fault::Level => Failure::level("a database other than 0"),
             Fault::Denied(Denial::Unauthenticated) => Failure::NO_LOGIN,
             Fault::Denied(Denial::Forbidden) => Failure::NO_ACCESS,
-            Fault::TooMuchWork => Failure::new(format!(
-                "ERR a request may read or compute at most {MAX_READ_BYTES} bytes of values"
-            )),
+            Fault::TooMuchWork(bytes) => {
+                Failure::new(format!("ERR a request may read or compute at most {bytes} bytes of values"))
+            }
             Fault::TooLarge(bytes) => {
                 Failure::new(format!("ERR a command or transaction may write at most {bytes} bytes"))
             }

@@ -1,7 +1,7 @@
 //! Parses a `redis.conf` and the flags of `redis-server`.
 
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
 use super::table::{Treatment, is_listed, treatment};
@@ -34,6 +34,7 @@ pub(super) struct Directives {
     values: BTreeMap<String, (String, Origin)>,
     repeated: Vec<Line>,
     pub(super) ignored: BTreeMap<String, String>,
+    pub(super) file: Option<PathBuf>,
     pub(super) reads_stdin: bool,
     depth: usize,
 }
@@ -46,6 +47,7 @@ impl Directives {
             && !file.starts_with('-')
         {
             all.add_file(Path::new(file), disk)?;
+            all.file = Some(file.into());
             arguments = rest;
         }
         let dash = ["-".to_owned()];

@@ -8,6 +8,7 @@
 
 mod access;
 mod directives;
+mod output_limits;
 mod server;
 mod table;
 mod users;

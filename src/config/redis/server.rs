@@ -7,7 +7,6 @@ use std::path::PathBuf;
 
 use super::access::{closes_default_user, read_declared_users, read_renames};
 use super::directives::Directives;
-use super::table::consequence;
 use super::values::{LOG_LEVELS, Values, parse_save_points};
 use crate::auth::Hidden;
 use crate::commands::renames::Renames;
@@ -28,6 +27,9 @@ const SKIP_UNSUPPORTED_KEYS: &str = "KVORUM_SKIP_UNSUPPORTED_KEYS";
 
 const START_FROM: &str = "KVORUM_START_FROM";
 
+/// The default time limit of scripts. Redis has none.
+const SCRIPT_MILLIS: i128 = 60_000;
+
 const OPEN_HTTP: &str = "`http.listen` is reachable from other machines without a password: listen on 127.0.0.1, or \
     start with --requirepass PASSWORD or --protected-mode no";
 
@@ -40,6 +42,7 @@ pub(crate) struct RedisServer {
     pub(crate) password: Option<Hidden<String>>,
     pub(crate) users: DeclaredUsers,
     pub(crate) acl_file: Option<PathBuf>,
+    pub(crate) config_file: Option<PathBuf>,
     pub(crate) renames: Renames,
     pub(crate) is_protected: bool,
     /// Whether only the password keeps other machines from the HTTP port.
@@ -113,7 +116,8 @@ impl RedisServer {
                 .map_or_else(|| switch(sources, PROTECTED_MODE, true), Ok)?,
             ignored: given.ignored.keys().cloned().collect(),
             renames: read_renames(&given)?,
-            values: Values::read(&given),
+            values: Values::read(&given)?,
+            config_file: given.file.as_deref().and_then(|file| std::path::absolute(file).ok()),
             skips_unsupported_keys: switch(sources, SKIP_UNSUPPORTED_KEYS, false)?,
             start_from: start_from(sources)?,
             ..RedisServer::default()
@@ -234,10 +238,7 @@ impl RedisServer {
                 Database::COUNT
             ));
         }
-        for (name, value) in &given.ignored {
-            self.warnings
-                .extend(consequence(name, value).map(|text| format!("`{name} {value}` is ignored: {text}")));
-        }
+        self.warnings.extend(given.ignored.iter().filter_map(|(name, value)| Values::warning(name, value)));
         Ok(())
     }
 
@@ -349,6 +350,7 @@ impl RedisServer {
 
     fn read_cluster_settings(&mut self, given: &Directives) -> Result<(), Error> {
         self.set("store.eviction", "noeviction", Origin::Default);
+        self.set("scripts.max_time_ms", SCRIPT_MILLIS, Origin::Default);
         for setting in SETTINGS {
             let Some((name, text)) =
                 setting.redis_names.iter().find_map(|name| Some((*name, given.text(name)?)))
@@ -368,6 +370,12 @@ impl RedisServer {
             ) {
                 (_, SettingValue::Number(number)) if number > *setting.range.end() => {
                     self.ignored.push(format!("{name} above {}", setting.range.end()))
+                }
+                // Redis only starts its BUSY replies at this time, so the directive cannot lower the limit.
+                (_, SettingValue::Number(1..=SCRIPT_MILLIS))
+                    if matches!(setting.storage, Storage::Parameter(Parameter::ScriptMillis)) =>
+                {
+                    self.assignments.push((setting, SettingValue::Unset))
                 }
                 (Some(seed), value) => self.set(seed.key, value, given.origin(name)),
                 (None, value) => self.assignments.push((setting, value)),

@@ -6,16 +6,16 @@ use crate::model::Setting;
 /// Beside the names of the cluster settings.
 const TRANSLATED: &str = "aclfile appenddirname appendfilename appendfsync appendonly auto-aof-rewrite-percentage bind \
     daemonize databases dbfilename dir include logfile loglevel maxclients pidfile port protected-mode requirepass \
-    shutdown-on-sigint shutdown-on-sigterm supervised tls-auth-clients tls-ca-cert-file tls-cert-file tls-key-file \
+    shutdown-on-sigint shutdown-on-sigterm supervised tcp-keepalive tls-auth-clients tls-ca-cert-file tls-cert-file tls-key-file \
     tls-port unixsocket unixsocketperm";
 
 /// Each of their lines counts.
-const REPEATED: &str = "rename-command save user";
+const REPEATED: &str = "client-output-buffer-limit rename-command save user";
 
 /// They tune parts that Kvorum does not have. None restricts access or places data.
 const TUNING: &str = "*-max-intset-entries *-max-listpack-* *-max-ziplist-* *[-_]cpulist acllog-max-len active-* \
     activedefrag activerehashing always-show-logo aof-* array-* auto-aof-* availability-zone bind-source-addr \
-    client-output-buffer-limit client-query-buffer-limit cluster-* commandlog-* crash-* disable-thp \
+    client-query-buffer-limit cluster-* commandlog-* crash-* disable-thp \
     dual-channel-replication-enabled dynamic-hz enable-debug-command enable-module-command enable-protected-configs \
     extended-redis-compatibility hash-seed hide-user-data-from-log hll-sparse-max-bytes hz ignore-warnings io-threads* \
     jemalloc-bg-thread key-memory-histograms latency-* lazyfree-* lfu-* list-compress-depth locale-collate log-format \
@@ -23,7 +23,7 @@ const TUNING: &str = "*-max-intset-entries *-max-listpack-* *-max-ziplist-* *[-_
     maxmemory-samples min-*-max-lag mptcp no-appendfsync-on-rewrite oom-score-adj* prefetch-batch-max-size primaryauth \
     primaryuser proc-title-template propagation-error-behavior rdb-* rdbchecksum rdbcompression rdma-* repl-* replica-* \
     sanitize-dump-payload set-proc-title shutdown-* slave-* slot-migration-* slowlog-entry-* \
-    stop-writes-on-bgsave-error stream-* syslog-* tcp-backlog tcp-keepalive tls-auto-reload-interval tls-client-* \
+    stop-writes-on-bgsave-error stream-* syslog-* tcp-backlog tls-auto-reload-interval tls-client-* \
     tls-cluster tls-dh-params-file tls-prefer-server-ciphers tls-replication tls-session-* tracking-table-max-keys vset-*";
 
 /// The names, the values that ask for nothing, and the counterpart.
@@ -55,22 +55,96 @@ const REJECTED: &[(&str, &[&str], &str)] = &[
     ),
 ];
 
-/// Tuning that takes away something a user may count on: the names, the values that ask for it, and the consequence.
-const MISSED: &[(&str, &str, &str)] = &[
-    ("syslog-enabled", "yes", "nothing goes to syslog: use `logfile`"),
-    ("tls-replication tls-cluster", "yes", "members use TLS only with the KVORUM_PEER__TLS_* settings"),
-    ("aof-timestamp-enabled", "yes", "the append-only files have no history: use `kvorum undo`"),
-    ("aof-load-truncated", "no", "a truncated last command is skipped with a warning"),
-    ("oom-score-adj", "yes relative absolute", "set the score in the container or the service"),
+/// Tuning whose absence a user would notice.
+pub(super) struct Noticed {
+    names: &'static str,
+    /// The value that describes Kvorum, for CONFIG GET.
+    pub(super) in_force: &'static str,
+    /// Further values that need no warning, such as those of the stock `redis.conf`.
+    silent: &'static [&'static str],
+    /// Empty if no value is worth a warning.
+    consequence: &'static str,
+    /// Whether CONFIG SET rejects the other values. Otherwise it logs the consequence.
+    pub(super) is_rejected: bool,
+}
+
+const fn warned(
+    names: &'static str,
+    in_force: &'static str,
+    silent: &'static [&'static str],
+    consequence: &'static str,
+) -> Noticed {
+    Noticed { names, in_force, silent, consequence, is_rejected: false }
+}
+
+const fn rejected(names: &'static str, in_force: &'static str, consequence: &'static str) -> Noticed {
+    Noticed { is_rejected: true, ..warned(names, in_force, &[], consequence) }
+}
+
+const NOTICED: &[Noticed] = &[
+    rejected("syslog-enabled", "no", "nothing goes to syslog: use `logfile`"),
+    rejected(
+        "tls-replication tls-cluster",
+        "no",
+        "members use TLS only with the KVORUM_PEER__TLS_* settings",
+    ),
+    rejected("aof-timestamp-enabled", "no", "the append-only files have no history: use `kvorum undo`"),
+    rejected("aof-load-truncated", "yes", "a truncated last command is skipped with a warning"),
+    rejected("oom-score-adj", "no", "set the score in the container or the service"),
+    warned("acllog-max-len", "128", &[], "ACL LOG keeps 128 entries"),
+    warned("aof-use-rdb-preamble", "yes", &[], "the base of the append-only files is a dump"),
+    warned("availability-zone", "", &[], "INFO and HELLO name no zone"),
+    warned(
+        "client-query-buffer-limit",
+        "134217728",
+        &["128mb", "1gb", "1073741824"],
+        "a command may have 128 MiB",
+    ),
+    warned("commandlog-execution-slower-than", "10000", &[], "use `slowlog-log-slower-than`"),
+    warned("commandlog-slow-execution-max-len", "128", &[], "use `slowlog-max-len`"),
+    warned("enable-debug-command", "no", &[], "there is no DEBUG"),
+    warned("enable-module-command", "no", &[], "Kvorum has no modules"),
+    warned("enable-protected-configs", "no", &[], "CONFIG SET changes no path"),
+    warned("latency-monitor-threshold", "0", &[], "LATENCY records no events: use SLOWLOG"),
+    warned("latency-tracking", "yes", &[], ""),
+    warned(
+        "latency-tracking-info-percentiles",
+        "50 99 99.9",
+        &[],
+        "INFO shows the percentiles 50, 99 and 99.9",
+    ),
+    warned("locale-collate", "C", &["", "posix"], "SORT and scripts compare bytes"),
+    warned("log-format log-timestamp-format", "legacy", &[], "use KVORUM_LOG__FORMAT"),
+    warned(
+        "maxmemory-clients",
+        "0",
+        &[],
+        "clients share a budget that follows from the memory of the container",
+    ),
+    warned("*[-_]cpulist", "", &[], "set the CPUs in the container or the service"),
+    warned("rdbchecksum", "yes", &[], ""),
+    warned("rdbcompression", "no", &[], ""),
+    warned("stop-writes-on-bgsave-error", "no", &[], ""),
+    warned("stream-node-max-entries", "100", &[], "an approximate trim removes 100 entries at a time"),
+    warned(
+        "tracking-table-max-keys",
+        "0",
+        &["1000000"],
+        "the table of tracked keys is limited by its memory",
+    ),
 ];
 
-/// The consequence of ignoring a directive, if it is worth a warning.
-pub(super) fn consequence(name: &str, value: &str) -> Option<&'static str> {
-    let value = value.to_ascii_lowercase();
-    MISSED
-        .iter()
-        .find(|(names, values, _)| is_listed(names, name) && is_listed(values, &value))
-        .map(|(.., text)| *text)
+impl Noticed {
+    pub(super) fn named(name: &str) -> Option<&'static Noticed> {
+        NOTICED.iter().find(|noticed| is_listed(noticed.names, name))
+    }
+
+    /// The consequence of ignoring this value, if it has one.
+    pub(super) fn consequence(&self, value: &str) -> Option<&'static str> {
+        let is_silent =
+            self.silent.iter().chain([&self.in_force]).any(|silent| silent.eq_ignore_ascii_case(value));
+        Some(self.consequence).filter(|text| !is_silent && !text.is_empty())
+    }
 }
 
 pub(super) fn is_listed(list: &str, name: &str) -> bool {

@@ -6,7 +6,10 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::directives::Directives;
-use super::table::{Treatment, consequence, is_listed, treatment};
+use super::output_limits::ClassLimits;
+use super::table::{Noticed, Treatment, is_listed, treatment};
+use crate::config::error::Error;
+use crate::service::ClientOptions;
 
 pub(super) const LOG_LEVELS: [(&str, &str); 5] = [
     ("debug", "info,kvorum=debug"),
@@ -15,6 +18,9 @@ pub(super) const LOG_LEVELS: [(&str, &str); 5] = [
     ("warning", "warn"),
     ("nothing", "error"),
 ];
+
+const KEEP_ALIVE: &str = "tcp-keepalive";
+const OUTPUT_LIMITS: &str = "client-output-buffer-limit";
 
 const DEFAULTS: &[(&str, &str)] = &[
     ("aclfile", ""),
@@ -36,6 +42,7 @@ const DEFAULTS: &[(&str, &str)] = &[
     ("shutdown-on-sigterm", "default"),
     ("stop-writes-on-bgsave-error", "no"),
     ("supervised", "no"),
+    (KEEP_ALIVE, "300"),
     ("tls-auth-clients", "yes"),
     ("tls-ca-cert-file", ""),
     ("tls-cert-file", ""),
@@ -46,8 +53,7 @@ const DEFAULTS: &[(&str, &str)] = &[
 ];
 
 /// Secrets, and directives for which the node shows the value that is in force.
-const NOT_SHOWN: &str =
-    "*auth *-pass hash-seed appendfsync cluster-enabled latency-monitor-threshold tcp-keepalive";
+const NOT_SHOWN: &str = "*auth *-pass hash-seed appendfsync cluster-enabled";
 
 /// Tuning that names a path or a listener, or that would allow such a change.
 const PROTECTED: &str = "*-file *-port *-dir bind-* enable-* rdma-* unixsocket*";
@@ -67,11 +73,31 @@ pub(crate) struct SavePoint {
 }
 
 impl Values {
-    pub(super) fn read(given: &Directives) -> Values {
+    pub(super) fn read(given: &Directives) -> Result<Values, Error> {
         let mut values = Values::default();
         DEFAULTS.iter().for_each(|(name, default)| values.set(name, given.text(name).unwrap_or(default)));
         given.ignored.iter().for_each(|(name, value)| values.set(name, value));
-        values
+        given.number::<u32>(KEEP_ALIVE)?;
+        let mut limits = ClassLimits::default();
+        for line in given.lines(OUTPUT_LIMITS) {
+            limits = limits.with(&line.values.0.join(" ")).map_err(|reason| line.invalid(reason))?;
+        }
+        values.set(OUTPUT_LIMITS, &limits.text());
+        Ok(values)
+    }
+
+    /// The line for the log about a directive that is ignored, if a user would notice that.
+    pub(crate) fn warning(name: &str, value: &str) -> Option<String> {
+        Some(format!("`{name} {value}` is ignored: {}", Noticed::named(name)?.consequence(value)?))
+    }
+
+    pub(crate) fn client_options(&self) -> ClientOptions {
+        let keep_alive = self.get(KEEP_ALIVE).parse().ok().map(Duration::from_secs);
+        ClientOptions { keep_alive, output: self.output_limits().in_force() }
+    }
+
+    fn output_limits(&self) -> ClassLimits {
+        ClassLimits::default().with(self.get(OUTPUT_LIMITS)).unwrap_or_default()
     }
 
     pub(crate) fn all(&self) -> Vec<(String, String)> {
@@ -93,7 +119,8 @@ impl Values {
                 is_listed("everysec no", &lower),
                 "argument must be 'everysec' or 'no': 'always' needs a restart",
             ),
-            ("auto-aof-rewrite-percentage", _) => {
+            (OUTPUT_LIMITS, _) => self.output_limits().with(value).map(drop),
+            ("auto-aof-rewrite-percentage" | KEEP_ALIVE, _) => {
                 require(value.parse::<u32>().is_ok(), "argument couldn't be parsed into an integer")
             }
             ("loglevel", _) => require(
@@ -106,7 +133,10 @@ impl Values {
             ),
             ("dir" | "dbfilename", _) => Err("can't set protected config"),
             (_, Treatment::Rejected(counterpart)) => Err(counterpart),
-            (_, Treatment::Ignored) if !is_listed(PROTECTED, name) => match consequence(name, value) {
+            (_, Treatment::Ignored) if !is_listed(PROTECTED, name) => match Noticed::named(name)
+                .filter(|noticed| noticed.is_rejected)
+                .and_then(|noticed| noticed.consequence(value))
+            {
                 Some(consequence) => Err(consequence),
                 None => {
                     require(self.0.len() < MAX_VALUES || self.0.contains_key(name), "too many directives")
@@ -117,13 +147,14 @@ impl Values {
     }
 
     pub(crate) fn set(&mut self, name: &str, value: &str) {
-        if !is_listed(NOT_SHOWN, name) {
-            let is_keyword = is_listed("appendonly loglevel shutdown-on-*", name);
-            self.0.insert(
-                name.to_owned(),
-                if is_keyword { value.to_ascii_lowercase() } else { value.to_owned() },
-            );
-        }
+        let shown = match Noticed::named(name) {
+            _ if is_listed(NOT_SHOWN, name) => return,
+            Some(noticed) => noticed.in_force.to_owned(),
+            None if name == OUTPUT_LIMITS => self.output_limits().with(value).unwrap_or_default().text(),
+            None if is_listed("appendonly loglevel shutdown-on-*", name) => value.to_ascii_lowercase(),
+            None => value.to_owned(),
+        };
+        self.0.insert(name.to_owned(), shown);
     }
 
     pub(crate) fn save_points(&self) -> Vec<SavePoint> {

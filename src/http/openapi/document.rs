@@ -171,7 +171,7 @@ fn upstash_example(code: Code) -> Value {
 fn sample(code: Code) -> Option<Error> {
     Some(match code {
         Code::InvalidArgument => Error::InvalidArgument("keep_ttl must be true or false".to_owned()),
-        Code::KeyTooLarge => Error::KeyTooLarge(5_000),
+        Code::KeyTooLarge => Error::KeyTooLarge(70_000),
         Code::ValueTooLarge => {
             Error::ValueTooLarge { limit_bytes: crate::model::limits::DEFAULT_MAX_VALUE_BYTES }
         }

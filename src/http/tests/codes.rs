@@ -284,17 +284,17 @@ impl Stage {
             }
             Code::KeyTooLarge if id == "batch" => {
                 let key = "k".repeat(4_097);
-                (&self.serving, asked.body(format!(r#"{{"steps":[{{"op":"get","key":"{key}"}}]}}"#)))
+                (&self.older, asked.body(format!(r#"{{"steps":[{{"op":"get","key":"{key}"}}]}}"#)))
             }
             Code::KeyTooLarge if matches!(id, "watch" | "getChanges") => {
                 let path = format!("{}?key={}", asked.path, "k".repeat(4_097));
-                (&self.serving, asked.path(path))
+                (&self.older, asked.path(path))
             }
             Code::Compacted => {
                 let path = format!("{}?after={:x}-1-0", asked.path, u128::MAX);
                 (&self.serving, asked.path(path))
             }
-            Code::KeyTooLarge => (&self.serving, asked.key(&"k".repeat(4_097))),
+            Code::KeyTooLarge => (&self.older, asked.key(&"k".repeat(4_097))),
             Code::Unauthenticated if id == "login" => {
                 (&self.unknown, asked.body(r#"{"name":"ada","password":"wrong"}"#))
             }

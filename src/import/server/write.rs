@@ -5,7 +5,7 @@ use super::value::Kind;
 use crate::client::{Cmd, Value, cmd};
 use crate::import::error::KeyError;
 use crate::model::Database;
-use crate::model::limits::{MAX_KEY_BYTES, MAX_LONG_VALUE_BYTES, MAX_VALUE_BYTES};
+use crate::model::limits::{MAX_LONG_KEY_BYTES, MAX_LONG_VALUE_BYTES, MAX_VALUE_BYTES};
 
 pub(crate) const CONFLICT: &str = "the target has another value or TTL; --overwrite replaces it";
 
@@ -31,9 +31,9 @@ pub(crate) fn no_database() -> String {
 }
 
 pub(crate) fn check_key(key: &[u8]) -> Result<(), String> {
-    match (1..=MAX_KEY_BYTES).contains(&key.len()) {
+    match (1..=MAX_LONG_KEY_BYTES).contains(&key.len()) {
         true => Ok(()),
-        false => Err(format!("the key has {} bytes; Kvorum allows 1 to {MAX_KEY_BYTES}", key.len())),
+        false => Err(format!("the key has {} bytes; Kvorum allows 1 to {MAX_LONG_KEY_BYTES}", key.len())),
     }
 }
 

@@ -158,7 +158,8 @@ impl Reader<'_> {
             }
         }
         let bytes = self.binary("a key")?;
-        Ok(Key::new(bytes).map_err(|_| self.malformed("a key of 1 to 4,096 bytes"))?.in_database(database))
+        let key = Key::of_at_most(bytes, self.level.max_key_bytes());
+        Ok(key.map_err(|_| self.malformed("a key of a length that its level allows"))?.in_database(database))
     }
 
     pub(super) fn database(&mut self) -> Result<Database, DecodeError> {

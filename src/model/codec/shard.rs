@@ -89,7 +89,8 @@ fn written(write: impl FnOnce(&mut Writer)) -> Bytes {
 }
 
 fn whole<T>(bytes: &Bytes, read: impl FnOnce(&mut Reader<'_>) -> Decoded<T>) -> Decoded<T> {
-    let mut input = Reader { bytes, offset: 0, level: Level::TYPES };
+    // A staged import may have a long key.
+    let mut input = Reader { bytes, offset: 0, level: Level::LONG_KEYS };
     let value = read(&mut input)?;
     if input.offset == bytes.len() { Ok(value) } else { Err(input.malformed("the end")) }
 }

@@ -23,7 +23,9 @@ use crate::raft::apply::{HashComparison, Raft, Replica};
 use crate::raft::config::FOUNDERS_MAX;
 use crate::raft::log::HardState;
 use crate::raft::member::Member;
-use crate::raft::peer::message::{Join, Joined, PeerRequest, PeerResponse, ProbeHandler, StatsSource};
+use crate::raft::peer::message::{
+    ClientsHandler, Join, Joined, PeerRequest, PeerResponse, ProbeHandler, StatsSource,
+};
 use crate::raft::read::{LeaderTracker, Route};
 use crate::raft::types::{StoredMembership, TypeConfig};
 
@@ -98,6 +100,7 @@ pub(crate) struct Members {
     pub(super) redis_addresses: Mutex<BTreeMap<u64, String>>,
     pub(crate) stats_source: OnceLock<StatsSource>,
     pub(crate) probe_handler: OnceLock<ProbeHandler>,
+    pub(crate) clients_handler: OnceLock<ClientsHandler>,
 }
 
 impl Members {
@@ -129,6 +132,7 @@ impl Members {
             redis_addresses: Mutex::default(),
             stats_source: OnceLock::new(),
             probe_handler: OnceLock::new(),
+            clients_handler: OnceLock::new(),
         }
     }
 

@@ -262,15 +262,7 @@ impl MemberHandles {
                 PeerResponse::VoteReply(boxed(self.vote(from, ballot, true)).await?)
             }
             PeerRequest::Append(append) => PeerResponse::Appended(boxed(self.heartbeat(append)).await?),
-            PeerRequest::Confirm(confirm) => {
-                let vote = convert::from_vote(confirm.vote);
-                let confirmed =
-                    self.barrier.hard_state.confirms(&vote) && !self.closing.load(Ordering::Relaxed);
-                PeerResponse::Confirmed(message::Confirmed {
-                    confirmed,
-                    clocks: clocks_message(self.barrier.time.clocks()),
-                })
-            }
+            PeerRequest::Confirm(confirm) => PeerResponse::Confirmed(self.confirm(confirm)),
             PeerRequest::Transfer(transfer) => {
                 PeerResponse::Transferred(boxed(self.transfer(transfer)).await?)
             }
@@ -305,6 +297,11 @@ impl MemberHandles {
                     None => false,
                 },
             }),
+            PeerRequest::ClientsRequest(request) => {
+                PeerResponse::ClientsReply(self.members.clients_handler.get().ok_or(Rejection::Starting)?(
+                    request,
+                ))
+            }
             PeerRequest::SyncLog(()) => {
                 PeerResponse::Accepted(message::Accepted { is_accepted: sync_wal(&self.wal).await })
             }
@@ -320,6 +317,12 @@ impl MemberHandles {
                 return Err(Rejection::Malformed);
             }
         })
+    }
+
+    fn confirm(&self, confirm: message::Confirm) -> message::Confirmed {
+        let vote = convert::from_vote(confirm.vote);
+        let confirmed = self.barrier.hard_state.confirms(&vote) && !self.closing.load(Ordering::Relaxed);
+        message::Confirmed { confirmed, clocks: clocks_message(self.barrier.time.clocks()) }
     }
 
     async fn heartbeat(&self, append: message::Append) -> Result<message::Appended, Rejection> {

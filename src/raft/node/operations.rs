@@ -14,8 +14,10 @@ use crate::model::{Level, NodeId};
 use crate::raft::cluster::{Cluster, Latencies, Members};
 use crate::raft::datadir::Directory;
 use crate::raft::log::sync_wal;
+use crate::raft::peer::CallError;
 use crate::raft::peer::message::{
-    AdminTask, PeerRequest, PeerResponse, Probe, ProbeHandler, StatsReply, StatsRequest, StatsSource,
+    AdminTask, ClientsHandler, ClientsReply, ClientsRequest, PeerRequest, PeerResponse, Probe, ProbeHandler,
+    StatsReply, StatsRequest, StatsSource,
 };
 use crate::raft::{ClusterError, OpenError, Retired};
 
@@ -51,6 +53,34 @@ impl Node {
     /// Sets the handler of other members' probes. Only the first call counts.
     pub(crate) fn set_probe_handler(&self, handler: ProbeHandler) {
         let _ = self.group.members.probe_handler.set(handler);
+    }
+
+    /// Sets the handler of other members' requests about clients. Only the first call counts.
+    pub(crate) fn set_clients_handler(&self, handler: ClientsHandler) {
+        let _ = self.group.members.clients_handler.set(handler);
+    }
+
+    /// Sends a request about clients to a member.
+    pub(crate) async fn ask_about_clients(
+        &self,
+        node: u64,
+        request: ClientsRequest,
+        timeout: Duration,
+    ) -> Result<ClientsReply, CallError> {
+        let leader = &self.group.leader;
+        // A follower's roster learns of a new member only within a second.
+        let from_membership = || leader.roster.handle_to(node, leader.membership().get_node(&node)?);
+        let peer = leader.roster.handle(node).or_else(from_membership);
+        let peer = peer.ok_or_else(|| CallError::Unsent("no such member".into()))?;
+        // A long list of clients stays off the stream that carries heartbeats.
+        let response = match request.invalidations {
+            Some(_) => peer.ask(PeerRequest::ClientsRequest(request), timeout).await?,
+            None => peer.call(PeerRequest::ClientsRequest(request), timeout).await?,
+        };
+        match response {
+            PeerResponse::ClientsReply(reply) => Ok(reply),
+            _ => Err(CallError::Lost("unknown reply".into())),
+        }
     }
 
     /// Sends a probe to the handler of a member. `None` if the member does not respond.

@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
-use tokio::time::Instant;
+use tokio::time::{Duration, Instant};
 
 use super::handle::Node;
-use crate::commands::{InfoSource, ScriptConfig, ScriptStops, Tap};
+use crate::commands::{InfoSource, ScriptConfig, ScriptLimits, ScriptStops, Tap};
+use crate::model::Parameter;
 use crate::raft::peer::message::{KillScript, PeerRequest, PeerResponse, Subscribers};
 use crate::raft::read::Route;
 use crate::store::Registry;
@@ -22,6 +23,16 @@ impl Node {
 
     pub(crate) fn script_config(&self) -> ScriptConfig {
         *self.group.batcher.scripts.config.lock()
+    }
+
+    /// The limits that a script gets if this node leads.
+    pub(crate) fn script_limits(&self) -> ScriptLimits {
+        self.script_config().with_millis(self.group.replica.readings.parameter(Parameter::ScriptMillis))
+    }
+
+    /// Sets how long a batch may wait for its round. Only the first call counts.
+    pub(crate) fn set_queue_timeout(&self, timeout: Duration) {
+        _ = self.group.batcher.queue_timeout.set(timeout);
     }
 
     /// Sets the source of INFO for scripts. Only the first call counts.

@@ -100,23 +100,24 @@ impl WriteOptions<'_> {
     }
 }
 
-/// Waits for the result of a queued write. Calls `withdraw` at the deadline, and if the client leaves while the write is
+/// Waits for the result of a queued write. Calls `withdraw` from `start_by` on, and if the client leaves while the write is
 /// delayed. That returns whether the write was still in the queue: only then is it certainly not applied.
 pub(crate) async fn wait_or_withdraw<T>(
     mut receiver: oneshot::Receiver<Result<T, WriteError>>,
     options: &WriteOptions<'_>,
+    start_by: Instant,
     withdraw: impl Fn() -> bool,
 ) -> Result<T, WriteError> {
-    let mut check_at = Instant::now() + MAX_UNCHECKED_DELAY;
+    let mut check_at = start_by.min(Instant::now() + MAX_UNCHECKED_DELAY);
     loop {
         if let Ok(result) = timeout_at(check_at.min(options.deadline), &mut receiver).await {
             return result.unwrap_or(Err(WriteError::UnknownOutcome));
         }
-        let is_late = Instant::now() >= options.deadline;
-        if (is_late || options.has_client_gone().await) && withdraw() {
+        let now = Instant::now();
+        if (now >= start_by || options.has_client_gone().await) && withdraw() {
             return Err(WriteError::Overloaded);
         }
-        if is_late {
+        if now >= options.deadline {
             return Err(WriteError::UnknownOutcome);
         }
         check_at = Instant::now() + CLIENT_CHECK_INTERVAL;

@@ -8,12 +8,12 @@
 //! one after the other. So their order in the log is the order of the queue. Only a leader takes
 //! transactions. An entry is bound to the term in which it got its time: raft refuses it in any other term.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
 
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
-use tokio::time::{Instant, timeout_at};
+use tokio::time::{Duration, Instant, timeout_at};
 
 use super::disks::{DiskSpace, Disks};
 use super::queue::{Phase, Queue, QueuedTransaction};
@@ -47,6 +47,8 @@ pub(crate) struct Batcher {
     pub(super) touches: Arc<LruSample>,
     pub(crate) disks: DiskSpace,
     pub(crate) scripts: ScriptThread,
+    /// How long a batch may wait for its round. The rest of the time until its deadline is for its own work.
+    pub(crate) queue_timeout: OnceLock<Duration>,
     /// The subscribers of all nodes, while this node leads.
     pub(super) census: Arc<Census>,
     /// The blocked clients of all nodes, while this node leads.
@@ -81,6 +83,7 @@ impl Batcher {
             touches,
             disks: DiskSpace::new(wal),
             scripts: ScriptThread::default(),
+            queue_timeout: OnceLock::new(),
             census: Arc::default(),
             turns: Arc::default(),
             pending: AtomicU64::new(0),
@@ -116,13 +119,15 @@ impl Batcher {
         stages: Option<Box<Stages>>,
     ) -> Result<Evaluated, WriteError> {
         let bytes = batch.size();
-        let deadline = if bytes > MAX_ROUND_BYTES {
-            boxed(self.admit_long(bytes, options)).await?
-        } else {
-            options.deadline
-        };
-        self.disks.wait_for_room(options).await?;
-        let budget = self.budget.admit(bytes, options).await?;
+        let deadline = options.deadline;
+        let start_by =
+            self.queue_timeout.get().map_or(deadline, |timeout| deadline.min(Instant::now() + *timeout));
+        let queueing = &WriteOptions { deadline: start_by, ..*options };
+        if bytes > MAX_ROUND_BYTES {
+            boxed(self.admit_long(bytes, queueing)).await?;
+        }
+        self.disks.wait_for_room(queueing).await?;
+        let budget = self.budget.admit(bytes, queueing).await?;
         let ((sender, receiver), is_claimed) = (oneshot::channel(), Arc::<AtomicBool>::default());
         let waiting = Waiting {
             batch,
@@ -145,12 +150,11 @@ impl Batcher {
         if !self.wakeup.wake_for_lone_writer(self.pending() == 1) {
             self.wakeup.arrived(may_go).await;
         }
-        wait_or_withdraw(receiver, options, || !is_claimed.swap(true, Ordering::AcqRel)).await
+        wait_or_withdraw(receiver, options, start_by, || !is_claimed.swap(true, Ordering::AcqRel)).await
     }
 
-    /// Returns the deadline of a batch that exceeds an entry. Its staging delays all other writes, so it gets only half of its
-    /// time: a write that waits behind it keeps the other half.
-    async fn admit_long(&self, bytes: usize, options: &WriteOptions<'_>) -> Result<Instant, WriteError> {
+    /// Waits until the voters have the memory for a batch that exceeds an entry.
+    async fn admit_long(&self, bytes: usize, options: &WriteOptions<'_>) -> Result<(), WriteError> {
         if bytes > Level::LATEST.max_batch_bytes() {
             return Err(WriteError::TooLarge);
         }
@@ -167,8 +171,7 @@ impl Batcher {
         if begun.elapsed() >= MAX_UNCHECKED_DELAY && options.has_client_gone().await {
             return Err(WriteError::Overloaded);
         }
-        let now = Instant::now();
-        Ok(now + options.deadline.saturating_duration_since(now) / 2)
+        Ok(())
     }
 
     /// Queues a transaction and waits for its reply until the deadline.
@@ -194,8 +197,10 @@ impl Batcher {
         if !self.wakeup.wake_for_lone_writer(self.pending() == 1) {
             self.wakeup.arrived(may_go).await;
         }
-        let result =
-            wait_or_withdraw(receiver, options, || self.withdraw(ticket) == WriteError::Overloaded).await;
+        let result = wait_or_withdraw(receiver, options, options.deadline, || {
+            self.withdraw(ticket) == WriteError::Overloaded
+        })
+        .await;
         waiting.1 = None;
         result
     }

@@ -122,7 +122,8 @@ impl<W: Forwardable> Forwarder<W> {
         if !self.wakeup.wake_for_lone_writer(is_lone) {
             self.wakeup.arrived(may_go).await;
         }
-        wait_or_withdraw(receiver, options, || self.queue.lock().packing.withdraw(ticket)).await
+        wait_or_withdraw(receiver, options, options.deadline, || self.queue.lock().packing.withdraw(ticket))
+            .await
     }
 
     /// Queues a transaction. Transactions that wait for another leader go back to their callers: they were

@@ -11,6 +11,7 @@
 //! * A round whose replies may depend on the entries in flight has an entry, even without mutations.
 //! * Its time is read after its last batch has arrived.
 //! * No reply leaves before the round's entry is applied or, if it has none, before a quorum confirms the leader.
+//! * A long batch or a slow script has a round of its own, because earlier batches would time out behind it.
 //! * A round that has seen a key expire has an entry, which makes the expiry final.
 //! * The entry has the tag of each batch that has written, and its replies unless they are too long. Other batches may
 //!   simply run again.
@@ -27,12 +28,13 @@ use tokio::time::{Duration, Instant};
 
 use super::script_thread::{Lost, ScriptThread};
 use crate::commands::{
-    Batch, Call, Census, InfoSource, Leader, Pace, Replies, ScriptCalls, ScriptConfig, Stop, Tap, Terms,
+    Batch, Call, Census, InfoSource, Leader, Pace, Replies, ScriptCalls, ScriptLimits, Stop, Tap, Terms,
     Turns, Watchdog, evaluate,
 };
 use crate::model::limits::MAX_ROUND_BYTES;
 use crate::model::{
-    Base, Ceiling, Key, Level, Parameter, Principal, Round, Tag, Tags, Timestamp, Touch, Victims, codec,
+    Base, Ceiling, Key, Level, Listing, Parameter, Principal, Round, Tag, Tags, Timestamp, Touch, Victims,
+    codec,
 };
 use crate::raft::apply::Replica;
 use crate::raft::peer::message::encode_replies;
@@ -119,6 +121,12 @@ pub(super) struct Evaluation {
     pub(super) touches: Vec<Touch>,
 }
 
+impl Job {
+    fn words(&self) -> usize {
+        self.batch.requests.spans.len() + self.batch.requests.bytes.len() / WORD_BYTES
+    }
+}
+
 impl Waiting {
     pub(super) fn fail(self, error: WriteError) {
         // The caller may have gone away.
@@ -140,8 +148,7 @@ pub(super) async fn run(plan: Plan, waiting: &mut VecDeque<Waiting>, scripts: &S
     let jobs: Vec<_> = waiting.iter().map(Waiting::job).collect();
     let config = scripts.config.lock().with_millis(plan.replica.readings.parameter(Parameter::ScriptMillis));
     if !jobs.iter().any(|job| job.batch.has_script()) {
-        let words = |job: &Job| job.batch.requests.spans.len() + job.batch.requests.bytes.len() / WORD_BYTES;
-        let is_short = jobs.iter().map(words).sum::<usize>() <= LONG_ROUND_WORDS;
+        let is_short = jobs.iter().map(Job::words).sum::<usize>() <= LONG_ROUND_WORDS;
         let calls = if is_short { look_up(&jobs) } else { run_long(|| look_up(&jobs)) };
         let is_quick = is_short && calls.iter().flatten().flatten().all(Call::is_quick);
         let work = || plan.evaluate((&jobs, &calls), (config, &Watchdog::default()), &AtomicUsize::new(0));
@@ -191,7 +198,7 @@ fn settle(Outcome { round, results, touches }: Outcome, waiting: &mut VecDeque<W
 }
 
 /// Rejects the batch whose script is stuck. Those before it run again.
-fn abandon(waiting: &mut VecDeque<Waiting>, stuck: usize, config: ScriptConfig) {
+fn abandon(waiting: &mut VecDeque<Waiting>, stuck: usize, config: ScriptLimits) {
     waiting.iter().take(stuck).for_each(|earlier| earlier.is_claimed.store(false, Ordering::Release));
     if let Some(Waiting { batch, deadline, sender, budget, .. }) = waiting.remove(stuck) {
         let replies = Replies::rejected(&batch, &config.failure(Stop::Time));
@@ -199,20 +206,21 @@ fn abandon(waiting: &mut VecDeque<Waiting>, stuck: usize, config: ScriptConfig) 
     }
 }
 
+fn list_keys(store: &Store, scan: &KeyScan) -> Listing {
+    store.list(&Principal::Node, store.now(), scan).unwrap_or_default()
+}
+
 impl Plan {
     /// `current` is set to the number of the job that runs.
     fn evaluate(
         &self,
         (jobs, calls): (&[Job], &[Option<Vec<Call<'_>>>]),
-        (scripts, watchdog): (ScriptConfig, &Watchdog),
+        (scripts, watchdog): (ScriptLimits, &Watchdog),
         current: &AtomicUsize,
     ) -> Outcome {
         let Plan { replica, census, tap, turns, info, at, free_bytes, in_flight, .. } = self;
         let source = |key: &Key| replica.store.read().fetch(key);
-        let list = |scan: &KeyScan| {
-            let store = replica.store.read();
-            store.list(&Principal::Node, store.now(), scan).unwrap_or_default()
-        };
+        let list = |scan: &KeyScan| list_keys(&replica.store.read(), scan);
         let copies = || replica.applied.lock().membership.voter_ids().count() / 2;
         let forecaster = |key: &Key| replica.store.read().forecast(key, in_flight, replica.now().max(*at));
         let store = replica.store.read();
@@ -224,8 +232,11 @@ impl Plan {
         let (mut reply_bytes, called) = (0, ScriptCalls::default());
         for (next, calls) in jobs.iter().zip(calls) {
             let now = Instant::now();
-            let is_over =
-                !results.is_empty() && (is_full(&view) || now >= end || reply_bytes >= ROUND_LOG_BYTES);
+            let is_over = !results.is_empty()
+                && (is_full(&view)
+                    || now >= end
+                    || reply_bytes >= ROUND_LOG_BYTES
+                    || next.words() > LONG_ROUND_WORDS);
             if is_over || !in_flight.is_empty() && !may_overlap(&next.batch.terms) {
                 break;
             }
@@ -238,10 +249,8 @@ impl Plan {
                 results.push(Err(WriteError::Overloaded));
                 continue;
             }
-            let terms = Terms {
-                free_bytes: next.batch.terms.free_bytes.min(*free_bytes),
-                ..next.batch.terms.clone()
-            };
+            let mut terms = next.batch.terms.clone();
+            terms.free_bytes = terms.free_bytes.min(*free_bytes);
             view.act_as(replica.store.read().accounts().rights(&terms.principal, view.now()).permit());
             let mutations = view.mutations().len();
             let pace = pacer(calls, end, next.deadline);
@@ -256,6 +265,7 @@ impl Plan {
                 info: info.as_ref(),
                 called: &called,
                 deadline: next.deadline,
+                shares_round: results.iter().any(Result::is_ok),
             };
             let replies = evaluate(&mut view, Some(&leader), calls, &terms, &pace);
             if replies.is_deferred() {

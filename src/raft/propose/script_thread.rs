@@ -115,7 +115,7 @@ mod tests {
             let (release, stuck) = mpsc::channel::<()>();
             releases.push(release);
             let work = move |watchdog: &Watchdog| {
-                let _armed = watchdog.arm(Instant::now() - GRACE);
+                let _armed = watchdog.arm(Duration::ZERO, Instant::now() - GRACE, false);
                 stuck.recv_timeout(Duration::from_secs(60)).is_ok()
             };
             assert_eq!(thread.run(work).await, Err(Lost::Abandoned));

@@ -7,7 +7,7 @@ use super::connection::{checked, ok};
 use crate::boxed::boxed;
 use crate::commands::{Failure, Output, Request};
 use crate::model::{Level, Principal, Victims};
-use crate::resp::session::{Replies, Session, Unblock};
+use crate::resp::session::{Replies, Session};
 use crate::service::{Consistencies, Consistency};
 
 pub(super) fn id(session: &Session, output: &mut Output) -> Result<(), Failure> {
@@ -147,18 +147,4 @@ pub(super) fn pause(session: &Session, request: &Request<'_>, output: &mut Outpu
 pub(super) fn unpause(session: &Session, output: &mut Output) -> Result<(), Failure> {
     session.shared.pause.end();
     ok(output)
-}
-
-pub(super) fn unblock(session: &Session, request: &Request<'_>, output: &mut Output) -> Result<(), Failure> {
-    let reason = match request.len() {
-        3 => Unblock::Timeout,
-        4 if request.is(3, "TIMEOUT") => Unblock::Timeout,
-        4 if request.is(3, "ERROR") => Unblock::Error,
-        4 => return Err(Failure::of("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR")),
-        _ => return Err(Failure::usage(request)),
-    };
-    let client = u64::try_from(request.integer(2)?).ok().and_then(|id| session.shared.clients.get(id));
-    let waiting = client.and_then(|client| client.unblock.lock().take());
-    output.integer(i64::from(waiting.is_some_and(|waiting| waiting.send(reason).is_ok())));
-    Ok(())
 }

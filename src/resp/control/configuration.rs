@@ -124,6 +124,7 @@ pub(super) async fn set(
     };
     if let Some(redis) = &kv.redis {
         directives.iter().for_each(|(name, value)| redis.set_directive(name, value));
+        session.shared.gate.set_client_options(redis.client_options());
     }
     if let Some(principal) = login {
         session.log_in(principal);
@@ -162,6 +163,7 @@ fn refused(name: &str, why: &str) -> Failure {
 pub(super) fn reset(session: &Session, output: &mut Output) -> Result<(), Failure> {
     let kv = session.shared.gate.kv()?;
     session.shared.figures.reset(Totals::of(kv, &kv.stats(&session.principal())?));
+    session.shared.clients.denials.reset_counts();
     kv.reset_peak_bytes();
     ok(output)
 }

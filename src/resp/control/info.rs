@@ -1,10 +1,12 @@
 //! INFO: the fields that clients, exporters and dashboards read, as far as they mean something here.
 
 use std::fmt::{Display, Write as _};
+use std::path::Path;
 use std::sync::atomic::Ordering::Relaxed;
 
 use super::cluster::glide;
 use super::cluster::topology::{Other, member_id, others, replicas};
+use super::placeholders::placeholders;
 use super::version::{REDIS, WITHOUT_FIELD_TTLS};
 use crate::allocator;
 use crate::clock::{Clock, SystemClock};
@@ -12,6 +14,7 @@ use crate::commands::{Failure, Output, Request, all};
 use crate::model::{Database, Level, NodeId, Principal, Rule};
 use crate::resp::session::{Session, Shared, Totals};
 use crate::service::{ClusterView, Kv, PubSubStats, Stats, quantile};
+use crate::telemetry::network;
 
 /// The sections in their order, and whether INFO without arguments shows them.
 const SECTIONS: [(&str, bool); 15] = [
@@ -145,6 +148,7 @@ impl Report<'_> {
             self.preamble(name, &mut lines);
             if let Some((kv, stats)) = &self.service {
                 self.section(name, kv, stats, &mut lines);
+                placeholders(name).for_each(|(field, value)| lines.add(field, value));
             }
             lines.0
         };
@@ -174,7 +178,7 @@ impl Report<'_> {
         let shared = self.shared;
         let totals = || shared.figures.since_reset(Totals::of(kv, stats));
         match name {
-            "server" => server(self.port, kv, stats, lines),
+            "server" => server(shared, self.port, kv, stats, lines),
             "clients" => clients(shared, kv, lines),
             "memory" => memory(shared, kv, self.database, stats, lines),
             "persistence" => persistence(kv, stats, totals(), lines),
@@ -196,7 +200,7 @@ impl Report<'_> {
     }
 }
 
-fn server(port: u16, kv: &Kv, stats: &Stats, lines: &mut Lines) {
+fn server(shared: &Shared, port: u16, kv: &Kv, stats: &Stats, lines: &mut Lines) {
     let uptime = stats.uptime.as_secs();
     lines.add("os", std::env::consts::OS);
     lines.add("arch_bits", usize::BITS);
@@ -209,12 +213,37 @@ fn server(port: u16, kv: &Kv, stats: &Stats, lines: &mut Lines) {
     lines.add("clock_offset_ms", stats.node.clock_offset_ms);
     lines.add("uptime_in_seconds", uptime);
     lines.add("uptime_in_days", uptime / 86_400);
+    lines.add("monotonic_clock", "POSIX clock_gettime");
+    lines.add("multiplexing_api", if cfg!(target_os = "linux") { "epoll" } else { "kqueue" });
+    lines.add("process_supervised", if shared.is_supervised { "systemd" } else { "no" });
+    lines.add("lru_clock", (SystemClock.wall().0 / 1_000) % (1 << 24));
+    // A line break in a path would forge a field.
+    let text = |path: &Path| path.to_string_lossy().replace(['\r', '\n'], " ");
+    lines.add("executable", std::env::current_exe().as_deref().map(text).unwrap_or_default());
+    lines.add(
+        "config_file",
+        kv.redis.as_ref().and_then(|redis| redis.config_file()).map(text).unwrap_or_default(),
+    );
+    lines.add("listener0", format!("name=tcp,bind={},port={port}", shared.address.ip()));
 }
 
 fn clients(shared: &Shared, kv: &Kv, lines: &mut Lines) {
     lines.add("connected_clients", shared.clients.len());
     lines.add("maxclients", shared.max_connections);
-    lines.add("blocked_clients", shared.clients.list().iter().filter(|client| client.is_blocked()).count());
+    let clients = shared.clients.list();
+    let blocked: Vec<_> = clients.iter().filter(|client| client.is_blocked()).collect();
+    lines.add("blocked_clients", blocked.len());
+    lines.add(
+        "clients_in_timeout_table",
+        blocked.iter().filter(|client| client.has_timeout.load(Relaxed)).count(),
+    );
+    lines.add(
+        "total_blocking_keys",
+        blocked.iter().map(|client| client.blocking_keys.load(Relaxed)).sum::<usize>(),
+    );
+    let watched = clients.iter().map(|client| client.watched_keys.load(Relaxed));
+    lines.add("watching_clients", watched.clone().filter(|keys| *keys > 0).count());
+    lines.add("total_watched_keys", watched.sum::<usize>());
     lines.add("held_pops", kv.blocked.held_pops());
     let pubsub = kv.subscriptions.pubsub_stats();
     lines.add("tracking_clients", pubsub.trackers);
@@ -247,6 +276,8 @@ fn memory(shared: &Shared, kv: &Kv, database: Database, stats: &Stats, lines: &m
         ("used_memory", store.bytes),
         ("used_memory_rss", resident),
         ("used_memory_peak", peak),
+        ("total_system_memory", shared.system_bytes),
+        ("used_memory_scripts", kv.scripts().1 as u64),
         ("maxmemory", store.max_bytes),
     ] {
         lines.add(name, bytes);
@@ -255,6 +286,7 @@ fn memory(shared: &Shared, kv: &Kv, database: Database, stats: &Stats, lines: &m
     let of_peak = if peak == 0 { 1.0 } else { store.bytes as f64 / peak as f64 };
     lines.add("used_memory_peak_perc", format!("{:.2}%", 100.0 * of_peak));
     lines.add("used_memory_dataset", store.bytes);
+    lines.add("used_memory_dataset_perc", if store.bytes == 0 { "0.00%" } else { "100.00%" });
     lines.add("maxmemory_policy", reported_policy(kv, database));
     let (scripts, script_bytes) = kv.scripts();
     // As in Redis, the memory in use includes that of an empty server.
@@ -266,7 +298,10 @@ fn memory(shared: &Shared, kv: &Kv, database: Database, stats: &Stats, lines: &m
     let (libraries, functions) = kv.libraries();
     lines.add("number_of_functions", functions);
     lines.add("number_of_libraries", libraries);
-    lines.add("used_memory_scripts", script_bytes);
+    lines.add("used_memory_scripts_eval", script_bytes);
+    lines.add("used_memory_functions", kv.library_bytes());
+    lines.add("used_memory_startup", shared.startup_bytes);
+    lines.add("mem_clients_normal", shared.gate.client_bytes());
 }
 
 /// Snapshots stand for RDB files, and the log for the AOF.
@@ -310,13 +345,28 @@ fn counters(shared: &Shared, kv: &Kv, totals: Totals, lines: &mut Lines) {
     lines.add("evicted_keys", totals.evictions);
     lines.add("keyspace_hits", totals.hits);
     lines.add("keyspace_misses", totals.misses);
-    let PubSubStats { names: [channels, patterns, shards], tracked_keys, .. } =
-        kv.subscriptions.pubsub_stats();
+    let PubSubStats {
+        names: [channels, patterns, shards],
+        tracked_keys,
+        tracked_items,
+        tracked_prefixes,
+        ..
+    } = kv.subscriptions.pubsub_stats();
     lines.add("pubsub_channels", channels);
     lines.add("pubsub_patterns", patterns);
     lines.add("pubsubshard_channels", shards);
     lines.add("tracking_total_keys", tracked_keys);
-    lines.add("client_output_buffer_limit_disconnections", totals.slow_clients);
+    lines.add("tracking_total_items", tracked_items);
+    lines.add("tracking_total_prefixes", tracked_prefixes);
+    lines.add(
+        "client_output_buffer_limit_disconnections",
+        totals.slow_clients + figures.overflows.load(Relaxed),
+    );
+    lines.add("total_net_repl_input_bytes", network::PEER.received_bytes());
+    lines.add("total_net_repl_output_bytes", network::PEER.sent_bytes());
+    for (field, reason) in [("auth", "auth"), ("cmd", "command"), ("key", "key"), ("channel", "channel")] {
+        lines.add(format!("acl_access_denied_{field}"), shared.clients.denials.count(reason));
+    }
     lines.add("total_error_replies", figures.errors().values().sum::<u64>());
 }
 
@@ -343,8 +393,6 @@ fn processor(shared: &Shared, lines: &mut Lines) {
     let usage = (shared.usage)();
     lines.add("used_cpu_sys", format!("{:.6}", usage.system.as_secs_f64()));
     lines.add("used_cpu_user", format!("{:.6}", usage.user.as_secs_f64()));
-    lines.add("used_cpu_sys_children", "0.000000");
-    lines.add("used_cpu_user_children", "0.000000");
 }
 
 fn commands(shared: &Shared, lines: &mut Lines) {

@@ -109,7 +109,9 @@ pub(super) async fn shut_down(session: &mut Session, request: &Request<'_>) -> R
     }
     let kv = session.shared.gate.kv()?;
     let redis = kv.redis.as_ref().ok_or(Failure::NOT_HERE)?;
+    kv.set_scripts_stopping(true);
     let stopped = kv.audit.audited(&session.caller(), "shutdown", "", redis.shut_down(options)).await;
+    kv.set_scripts_stopping(stopped.is_ok());
     stopped.map_err(|error| Failure::new(format!("ERR Errors trying to SHUTDOWN. Check logs. ({error})")))?;
     session.awaits_exit = true;
     session.is_closing = true;

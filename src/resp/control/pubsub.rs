@@ -31,7 +31,7 @@ pub(super) async fn subscribe(
     }
     kv.failover.wait_for_quorum().await?;
     kv.levels.require_types("pub/sub").await?;
-    request.words(1).try_for_each(check_channel)?;
+    request.words(1).try_for_each(|name| check_channel(scope, name))?;
     if !is_allowed {
         log::note(session, &Call { spec: find(request)?, request: *request }, false);
         return Err(Failure::NO_CHANNEL);
@@ -61,7 +61,7 @@ fn subscribe_unrouted(
     request: &Request<'_>,
     output: &mut Output,
 ) -> Result<(), Failure> {
-    request.words(1).try_for_each(check_channel)?;
+    request.words(1).try_for_each(|name| check_channel(scope, name))?;
     check_limit(session, scope, request, MAX_UNROUTED)?;
     add(session, scope, request, false, output);
     Ok(())
@@ -160,7 +160,7 @@ pub(crate) async fn local_pubsub(
             3 => request.word(2),
             _ => return Err(Failure::usage(request)),
         };
-        check_channel(pattern)?;
+        check_channel(Scope::Pattern, pattern)?;
         let found = matching(pattern, kv.subscriptions.local_channels(&principal, scope)).await;
         kv.keys.reserve_reply(&session.requester, found.iter().map(Bytes::len).sum()).await?;
         output.array(found.len());

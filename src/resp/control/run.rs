@@ -33,6 +33,9 @@ pub(crate) async fn run(
                 return pubsub::unsubscribe(session, scope, &request, output).await;
             }
             Control::ClientEviction => return client::eviction(session, &request, output).await,
+            Control::ClientKill => return connections::kill(session, &request, output).await,
+            Control::ClientList => return connections::list(session, &request, output).await,
+            Control::ClientUnblock => return connections::unblock(session, &request, output).await,
             Control::ClientTracking => return tracking::switch(session, &request, output).await,
             Control::ClusterShards => return members::shards(session, output).await,
             Control::ClusterSlots => return members::slots(session, output).await,
@@ -76,8 +79,6 @@ fn on_connection(
         Control::ClientGetname => client::name(session, output),
         Control::ClientId => client::id(session, output),
         Control::ClientInfo => client::info(session, output),
-        Control::ClientKill => connections::kill(session, request, output),
-        Control::ClientList => connections::list(session, request, output),
         Control::ClientNoEvict => client::no_evict(session, request, output),
         Control::ClientNoTouch => client::no_touch(session, request, output),
         Control::ClientPause => client::pause(session, request, output),
@@ -85,7 +86,6 @@ fn on_connection(
         Control::ClientSetinfo => client::set_info(session, request, output),
         Control::ClientSetname => client::set_name(session, request, output),
         Control::ClientTrackinginfo => tracking::info(session, output),
-        Control::ClientUnblock => client::unblock(session, request, output),
         Control::ClientUnpause => client::unpause(session, output),
         Control::Replicaof => persistence::replicate(request, output),
         Control::Replconf => persistence::prepare_sync(session, request, output),

@@ -5,16 +5,22 @@ use std::sync::atomic::Ordering::Relaxed;
 use bytes::Bytes;
 
 use super::connection::ok;
+use crate::boxed::boxed;
 use crate::commands::{Failure, Output, Request, check_channel};
-use crate::resp::session::{Session, Tracking, TrackingMode};
+use crate::model::Scope;
+use crate::resp::session::{Relay, Session, Tracking, TrackingMode};
 
 /// Maximum prefixes of a connection.
 const MAX_PREFIXES: usize = 1_000;
+
+const NO_TARGET: Failure = Failure::of("ERR The client ID you want redirect to does not exist");
 
 /// The options of a request.
 #[derive(Default)]
 struct Options {
     redirect: Option<u64>,
+    /// Set if that client belongs to another member.
+    relay: Option<Relay>,
     prefixes: Vec<Bytes>,
     is_broadcast: bool,
     is_opt_in: bool,
@@ -23,21 +29,22 @@ struct Options {
 }
 
 impl Options {
-    fn parse(session: &Session, request: &Request<'_>) -> Result<Options, Failure> {
+    async fn parse(session: &Session, request: &Request<'_>) -> Result<Options, Failure> {
         let (mut args, mut options) = (request.args(3), Options::default());
         while !args.is_empty() {
             if args.option("REDIRECT", 1) {
                 if options.redirect.is_some() {
                     return Err(Failure::of("ERR A client can only redirect to a single other client"));
                 }
-                let id = u64::try_from(args.integer()?)
-                    .ok()
-                    .filter(|id| session.shared.clients.get(*id).is_some());
-                options.redirect =
-                    Some(id.ok_or(Failure::of("ERR The client ID you want redirect to does not exist"))?);
+                let id = u64::try_from(args.integer()?).map_err(|_| NO_TARGET)?;
+                if session.shared.clients.get(id).is_none() {
+                    let relay = boxed(Relay::open(&session.shared.gate, &session.client, id)).await?;
+                    options.relay = Some(relay.ok_or(NO_TARGET)?);
+                }
+                options.redirect = Some(id);
             } else if args.option("PREFIX", 1) {
                 let prefix = args.word()?;
-                check_channel(prefix)?;
+                check_channel(Scope::Channel, prefix)?;
                 options.prefixes.push(Bytes::copy_from_slice(prefix));
             } else {
                 *match args.word()?.to_ascii_uppercase().as_slice() {
@@ -105,14 +112,14 @@ pub(super) async fn switch(
     request: &Request<'_>,
     output: &mut Output,
 ) -> Result<(), Failure> {
-    let options = Options::parse(session, request)?;
+    let options = Options::parse(session, request).await?;
     if request.is(2, "ON") {
         start(session, options).await?;
     } else if !request.is(2, "OFF") {
         return Err(Failure::SYNTAX);
     } else if let Some(own) = &mut session.listening {
         own.listener.stop_tracking();
-        own.tracking = None;
+        (own.tracking, own.relay) = (None, None);
     }
     session.note_listening();
     ok(output)
@@ -133,6 +140,7 @@ async fn start(session: &mut Session, mut options: Options) -> Result<(), Failur
     own.listener.catch_up().await;
     own.listener.start_tracking(options.prefixes, origin);
     own.tracking = Some(Tracking { mode, redirect: options.redirect, origin, caching: None });
+    own.relay = options.relay;
     Ok(())
 }
 
@@ -175,7 +183,7 @@ pub(super) fn info(session: &Session, output: &mut Output) -> Result<(), Failure
             ("optout", *mode == TrackingMode::OptOut),
             ("caching-no", *caching == Some(false)),
             ("noloop", origin.is_some()),
-            ("broken_redirect", redirect.is_some_and(|id| session.shared.clients.get(id).is_none())),
+            ("broken_redirect", redirect.is_some_and(|id| session.is_redirect_broken(id))),
         ];
         flags.into_iter().filter_map(|(flag, is_set)| is_set.then_some(flag)).collect()
     });

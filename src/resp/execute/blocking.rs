@@ -17,6 +17,7 @@
 use std::future::{pending, poll_fn};
 use std::pin::pin;
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 
 use futures_util::FutureExt;
 use tokio::sync::oneshot;
@@ -181,6 +182,8 @@ async fn repeat(
 
 impl<'a> Blocked<'a> {
     fn new(kv: &'a Kv, session: &mut Session, call: Call<'a>, wait: Wait, protocol: Protocol) -> Blocked<'a> {
+        session.client.blocking_keys.store(wait.demands.len(), Relaxed);
+        session.client.has_timeout.store(wait.timeout.is_some(), Relaxed);
         Blocked {
             kv,
             call,

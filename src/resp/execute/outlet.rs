@@ -4,6 +4,7 @@ use std::future::poll_fn;
 use std::io::{self, IoSlice};
 use std::pin::Pin;
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 use std::task::{Context, Poll, ready};
 
 use futures_util::FutureExt;
@@ -63,6 +64,13 @@ impl Outlet<'_> {
     async fn send_written(&mut self, session: &Session, output: &Output) -> io::Result<()> {
         self.count(output)?;
         if !session.is_http {
+            if output.len() > KEPT_BYTES
+                && !session.client.is_subscribed()
+                && session.shared.gate.client_options().output.normal.is_above_hard(output.len())
+            {
+                session.shared.figures.overflows.fetch_add(1, Relaxed);
+                return Err(io::ErrorKind::ConnectionAborted.into());
+            }
             session.shared.figures.send(output.len());
         }
         self.write(output, !session.is_stranger()).await

@@ -17,7 +17,7 @@ use crate::boxed::boxed;
 use crate::commands::{Call, Control, Failure, Flags, Output, Request, Requests, Spec, named, renames};
 use crate::model::Principal;
 use crate::resp::control;
-use crate::resp::session::{Replies, Session, Watched};
+use crate::resp::session::{Replies, Session};
 use crate::service::Error;
 
 /// Longest sleep in a pause, which another client may end.
@@ -420,7 +420,7 @@ async fn carry_out(
         Control::Discard => transaction::discard(session, output),
         Control::Watch => transaction::watch(session, &request, output).await,
         Control::Unwatch => {
-            session.watched = Watched::default();
+            session.unwatch();
             output.simple("OK");
             Ok(())
         }

@@ -4,6 +4,8 @@
 //! log, if the watched keys still have the versions that WATCH saw. Commands on the connection or the node change no
 //! key: `queued` runs each of them before or after that entry.
 
+use std::sync::atomic::Ordering::Relaxed;
+
 use tokio::time::Instant;
 
 use super::evaluate;
@@ -126,7 +128,7 @@ async fn note_versions(session: &mut Session, request: &Request<'_>) -> Result<(
         return Err(Failure::of("ERR too many watched keys"));
     }
     // Copies, because a shared key would keep the whole buffer of the request.
-    let copy = |word: &[u8]| Key::new(word.to_vec()).map(|key| key.in_database(request.database));
+    let copy = |word: &[u8]| Key::parse(word.to_vec()).map(|key| key.in_database(request.database));
     let keys = request.words(1).map(copy).collect::<Result<Vec<_>, _>>()?;
     let query = Query::Many(keys.iter().cloned().map(Query::Describe).collect());
     let kv = session.shared.gate.kv()?;
@@ -140,6 +142,7 @@ async fn note_versions(session: &mut Session, request: &Request<'_>) -> Result<(
             version == Version::ABSENT || kv.shards.can_swap_elsewhere(key.database());
         session.watched.has_changed |= *session.watched.versions.entry(key).or_insert(version) != version;
     }
+    session.client.watched_keys.store(session.watched.versions.len(), Relaxed);
     Ok(())
 }
 

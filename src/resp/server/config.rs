@@ -63,6 +63,10 @@ pub(crate) struct Extras {
     pub(crate) starts_with_login: bool,
     /// Whether the node listens for other members.
     pub(crate) has_peers: bool,
+    /// Whether the process reports to systemd.
+    pub(crate) is_supervised: bool,
+    /// The memory of the machine.
+    pub(crate) system_bytes: u64,
 }
 
 impl Default for Config {

@@ -17,9 +17,10 @@ use crate::commands::{Output, Requests, Tokens, error_code};
 use crate::model::Database;
 use crate::model::limits::MAX_READ_BYTES;
 use crate::net::Stream;
+use crate::resp::control;
 use crate::resp::execute::{Input, Outlet, execute};
-use crate::resp::session::Session;
-use crate::service::{Part, RedisSessions, Requester, SessionCommands, Share};
+use crate::resp::session::{Session, receive_invalidations};
+use crate::service::{ClientsReply, ClientsRequest, Part, RedisSessions, Requester, SessionCommands, Share};
 
 /// The name of these sessions in CLIENT LIST.
 const NAME: &str = "http";
@@ -50,6 +51,13 @@ impl RedisSessions for Loopback {
             Some((item, next))
         });
         items.boxed()
+    }
+
+    fn answer_member(&self, request: ClientsRequest) -> ClientsReply {
+        match request.invalidations {
+            Some(invalidations) => receive_invalidations(&self.shared().clients, invalidations),
+            None => control::answer_member(self.shared(), &request.command).unwrap_or_default(),
+        }
     }
 }
 

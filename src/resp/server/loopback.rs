@@ -55,7 +55,7 @@ impl Loopback {
         }));
     }
 
-    fn shared(&self) -> &Arc<Shared> {
+    pub(super) fn shared(&self) -> &Arc<Shared> {
         self.shared.get_or_init(|| Resp::without_port(Arc::clone(&self.gate), Box::new(self.usage)).shared)
     }
 

@@ -77,11 +77,13 @@ impl Resp {
             is_protected: extras.is_protected,
             starts_with_login: extras.starts_with_login,
             has_peers: extras.has_peers,
+            is_supervised: extras.is_supervised,
+            system_bytes: extras.system_bytes,
             master_address,
             consistency: config.default_consistency,
             max_connections: config.max_connections,
             idle_timeout: config.idle_timeout,
-            clients: Arc::new(Clients::default()),
+            clients: Arc::new(Clients::new()),
             pause: Pause::new(),
             slow_log: SlowLog::default(),
             subscribing: Subscribing::default(),
@@ -121,6 +123,7 @@ impl Protocol for Resp {
             };
             return drop(timeout(REJECTION_TIMEOUT, reject).await);
         }
+        self.shared.gate.client_options().keep_alive.inspect(|idle| stream.set_keep_alive(*idle));
         let local = stream.local().unwrap_or(self.shared.address);
         let mut session = Session::new(Arc::clone(&self.shared), (remote, local), Arc::clone(&watch));
         session.requester.is_own_shard_only = self.is_cluster_port;

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
+use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU8, AtomicU64, AtomicUsize, Ordering::Relaxed};
 
@@ -17,9 +18,12 @@ use crate::service::Mailbox;
 /// The name that Redis gives to clients without a login.
 pub(crate) const DEFAULT_USER: &str = "default";
 
+/// The first id of a process is above those of versions before 0.6, which count from 1. Its later ones stay exact in a double.
+const FIRST_IDS: Range<u64> = 1 << 40..1 << 52;
+
 /// The state of a connection that others can see.
 pub(crate) struct Client {
-    /// Its number. The node never uses it again.
+    /// Its number, which no other connection of any node has.
     pub(crate) id: u64,
     /// The other end, if it has an address.
     pub(crate) remote: Option<SocketAddr>,
@@ -37,6 +41,11 @@ pub(crate) struct Client {
     pub(crate) protocol: AtomicU8,
     /// Commands that wait for EXEC; -1 outside of a transaction.
     pub(crate) queued: AtomicI64,
+    /// The number of keys of WATCH.
+    pub(crate) watched_keys: AtomicUsize,
+    /// The number of keys of its last blocking command, and whether that has a timeout.
+    pub(crate) blocking_keys: AtomicUsize,
+    pub(crate) has_timeout: AtomicBool,
     /// Whether its reads stay out of the order of use.
     pub(crate) no_touch: AtomicBool,
     /// CLIENT NO-EVICT, which is only shown.
@@ -158,15 +167,23 @@ impl Client {
 }
 
 /// All connections.
-#[derive(Default)]
 pub(crate) struct Clients {
     next: AtomicU64,
     all: Mutex<BTreeMap<u64, Arc<Client>>>,
     /// The entries of ACL LOG.
     pub(crate) denials: Denials,
+    /// When the redirections from other members end unless they are renewed, by the ids of target and source.
+    pub(super) leases: Mutex<BTreeMap<(u64, u64), Instant>>,
 }
 
 impl Clients {
+    /// Each process counts from a random id, because it accepts clients before it knows its cluster.
+    pub(crate) fn new() -> Clients {
+        let random = getrandom::u64().expect("the system has random numbers");
+        let next = AtomicU64::new(FIRST_IDS.start + random % (FIRST_IDS.end - FIRST_IDS.start));
+        Clients { next, all: Mutex::default(), denials: Denials::default(), leases: Mutex::default() }
+    }
+
     /// Adds a connection until the guard is dropped.
     pub(crate) fn add(
         self: &Arc<Clients>,
@@ -184,6 +201,9 @@ impl Clients {
             command: AtomicUsize::new(usize::MAX),
             protocol: AtomicU8::new(2),
             queued: AtomicI64::new(-1),
+            watched_keys: AtomicUsize::new(0),
+            blocking_keys: AtomicUsize::new(0),
+            has_timeout: AtomicBool::new(false),
             no_touch: AtomicBool::new(false),
             no_evict: AtomicBool::new(false),
             is_monitor: AtomicBool::new(false),

@@ -1,6 +1,6 @@
 //! The latest denied commands and failed logins of this node, for ACL LOG.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use parking_lot::Mutex;
 
@@ -43,6 +43,8 @@ struct State {
     /// The latest comes first.
     entries: VecDeque<Entry>,
     next_id: u64,
+    /// The number of denials by their reason.
+    counts: BTreeMap<&'static str, u64>,
     /// The settings whose denial is in the log.
     settings: BTreeSet<String>,
 }
@@ -50,6 +52,7 @@ struct State {
 impl Denials {
     pub(crate) fn add(&self, denied: Denied, client: String, now: Timestamp) {
         let mut state = self.0.lock();
+        *state.counts.entry(denied.reason).or_default() += 1;
         let is_same =
             |entry: &Entry| entry.denied == denied && now.millis_since(entry.updated_at) < GROUPING_MS;
         let at = state.entries.iter().position(is_same);
@@ -70,6 +73,14 @@ impl Denials {
 
     pub(crate) fn latest(&self, count: usize) -> Vec<Entry> {
         self.0.lock().entries.iter().take(count).cloned().collect()
+    }
+
+    pub(crate) fn count(&self, reason: &str) -> u64 {
+        self.0.lock().counts.get(reason).copied().unwrap_or(0)
+    }
+
+    pub(crate) fn reset_counts(&self) {
+        self.0.lock().counts.clear();
     }
 
     pub(crate) fn clear(&self) {

@@ -76,6 +76,8 @@ pub(crate) struct Figures {
     pub(crate) connections: AtomicU64,
     /// Clients that found no place.
     pub(crate) turned_away: AtomicU64,
+    /// Clients that were closed for the size of their replies.
+    pub(crate) overflows: AtomicU64,
     /// Bytes that came in.
     pub(crate) received_bytes: AtomicU64,
     /// Bytes that went out.
@@ -101,6 +103,7 @@ impl Figures {
             baseline,
             connections,
             turned_away,
+            overflows: AtomicU64::new(0),
             received_bytes,
             sent_bytes,
             paces: Default::default(),
@@ -232,7 +235,8 @@ impl Figures {
             let CommandFigures { calls, nanos, failed, rejected } = command;
             [calls, nanos, failed, rejected]
         });
-        let others = [&self.connections, &self.turned_away, &self.received_bytes, &self.sent_bytes];
+        let others =
+            [&self.connections, &self.turned_away, &self.overflows, &self.received_bytes, &self.sent_bytes];
         of_commands.chain(others).for_each(|count| count.store(0, Relaxed));
         self.errors.lock().clear();
         self.paces.iter().for_each(Pace::reset);

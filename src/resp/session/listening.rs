@@ -1,5 +1,6 @@
 //! The state of a connection that subscribes or tracks keys.
 
+use super::relay::Relay;
 use crate::net::Busy;
 use crate::service::Listener;
 
@@ -7,6 +8,8 @@ use crate::service::Listener;
 pub(crate) struct Listening {
     pub(crate) listener: Listener,
     pub(crate) tracking: Option<Tracking>,
+    /// Set while it redirects invalidations to a client of another member.
+    pub(crate) relay: Option<Relay>,
     /// Keeps the idle timeout away.
     pub(super) _busy: Busy,
 }

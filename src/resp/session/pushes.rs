@@ -6,6 +6,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use bytes::Bytes;
 
 use super::listening::{Listening, Tracking, TrackingMode};
+use super::relay::Relay;
 use super::sentinel::Sentinel;
 use super::state::Session;
 use crate::commands::{Call, Flags, Output, Protocol};
@@ -29,7 +30,7 @@ impl Session {
             if is_own_shard_only {
                 listener.keep_to_own_shard();
             }
-            Box::new(Listening { listener, tracking: None, _busy: client.watch.begin(false) })
+            Box::new(Listening { listener, tracking: None, relay: None, _busy: client.watch.begin(false) })
         }))
     }
 
@@ -177,16 +178,25 @@ impl Session {
         }
     }
 
+    /// Whether the client that gets its invalidations has gone.
+    pub(crate) fn is_redirect_broken(&self, target: u64) -> bool {
+        self.relay().map_or_else(|| self.shared.clients.get(target).is_none(), Relay::is_broken)
+    }
+
+    fn relay(&self) -> Option<&Relay> {
+        self.listening.as_ref()?.relay.as_ref()
+    }
+
     fn redirect(&self, mut push: Push, target: u64, output: &mut Output) {
-        push.is_redirected = true;
-        match self.shared.clients.get(target) {
-            Some(client) => _ = client.mailbox.push(push),
-            None if output.protocol == Protocol::Three => {
-                output.push(2);
-                output.bulk(b"tracking-redir-broken");
-                output.integer(target as i64);
-            }
-            None => {}
+        if let Some(relay) = self.relay().filter(|relay| !relay.is_broken()) {
+            relay.push(push);
+        } else if let Some(client) = self.shared.clients.get(target) {
+            push.is_redirected = true;
+            client.mailbox.push(push);
+        } else if output.protocol == Protocol::Three {
+            output.push(2);
+            output.bulk(b"tracking-redir-broken");
+            output.integer(target as i64);
         }
     }
 

@@ -55,6 +55,10 @@ pub(crate) struct Shared {
     pub(crate) starts_with_login: bool,
     /// Whether the node listens for other members.
     pub(crate) has_peers: bool,
+    /// Whether the process reports to systemd.
+    pub(crate) is_supervised: bool,
+    /// The memory of the machine.
+    pub(crate) system_bytes: u64,
     /// Finds the host and the port of that master for a client.
     pub(crate) master_address: fn(&Session) -> Option<(String, u16)>,
     /// Consistency of reads, unless a client sends READONLY.
@@ -351,9 +355,14 @@ impl Session {
         }
     }
 
+    pub(crate) fn unwatch(&mut self) {
+        self.watched = Watched::default();
+        self.client.watched_keys.store(0, Relaxed);
+    }
+
     /// Forgets the transaction and the watched keys.
     pub(crate) fn end_transaction(&mut self) -> Option<Queue> {
-        self.watched = Watched::default();
+        self.unwatch();
         self.client.queued.store(-1, Relaxed);
         self.queue.take()
     }

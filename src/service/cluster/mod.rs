@@ -1,5 +1,6 @@
 //! The cluster as operators see and change it: members, settings and shards.
 
+mod clients;
 mod condition;
 mod eviction;
 mod key_loss;
@@ -9,6 +10,7 @@ mod probes;
 mod settings;
 mod shards;
 
+pub(crate) use clients::NoReply;
 pub use condition::{MemberState, Quorum};
 pub(crate) use eviction::{EvictionAdmin, EvictionView};
 pub(crate) use key_loss::StoreLimits;

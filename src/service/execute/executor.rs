@@ -4,8 +4,9 @@ use std::sync::Arc;
 
 use super::edit_locks::EditLocks;
 use crate::boxed::boxed;
+use crate::model::limits::MAX_KEY_BYTES;
 use crate::model::{
-    Answer, Command, Database, Denial, Level, Listing, Outcome, Principal, Query, Timestamp, Transaction,
+    Answer, Command, Database, Denial, Key, Level, Listing, Outcome, Principal, Query, Timestamp, Transaction,
 };
 use crate::raft::{Consistency, KeyScan, Node, Read, Reply};
 use crate::service::access::{AuditTrail, Authorizer};
@@ -37,8 +38,8 @@ impl Executor {
         consistency: Consistency,
     ) -> Result<Read, Error> {
         self.access.check_staleness(consistency)?;
-        if self.node.level() < Level::TYPES {
-            self.levels.require_database(last_database(query)).await?;
+        if self.node.level() < Level::LONG_KEYS {
+            self.check_old_level(last_database(query), longest_key(query)).await?;
         }
         let read = self.node.peek_keys(context.principal, query, consistency, context.deadline).await?;
         match denied(&read.answer) {
@@ -55,8 +56,11 @@ impl Executor {
         reads: Vec<(usize, Query)>,
     ) -> Result<Reply, Error> {
         boxed(async move {
-            if self.node.level() < Level::TYPES && transaction.has_other_database() {
-                boxed(self.levels.require_types("a database other than 0")).await?;
+            if self.node.level() < Level::LONG_KEYS {
+                let database = transaction.keys().map(Key::database).max().unwrap_or_default();
+                let written = transaction.keys().map(|key| key.as_bytes().len());
+                let longest = written.chain(reads.iter().map(|(_, query)| longest_key(query))).max();
+                self.check_old_level(database, longest.unwrap_or(0)).await?;
             }
             let needs_look = transaction.principal != Principal::Anonymous || self.node.has_users();
             if needs_look && self.refusal(&transaction, &reads).is_some() {
@@ -84,6 +88,22 @@ impl Executor {
             check_reply(reply, has_commands)
         })
         .await
+    }
+
+    /// Rejects a database or a length of keys that the feature level does not have.
+    async fn check_old_level(&self, database: Database, key_bytes: usize) -> Result<(), Error> {
+        if self.node.level() < Level::TYPES {
+            boxed(self.levels.require_database(database)).await?;
+        }
+        if key_bytes > MAX_KEY_BYTES {
+            boxed(self.levels.require_level(Level::LONG_KEYS, "a longer key")).await.map_err(|error| {
+                match error {
+                    Error::Conflict(_) => Error::KeyTooLarge(key_bytes),
+                    other => other,
+                }
+            })?;
+        }
+        Ok(())
     }
 
     fn refusal(&self, transaction: &Transaction, reads: &[(usize, Query)]) -> Option<Denial> {
@@ -127,6 +147,16 @@ fn last_database(query: &Query) -> Database {
         Query::Scan { .. } => Database::DEFAULT,
         Query::Many(queries) => queries.iter().map(last_database).max().unwrap_or_default(),
     }
+}
+
+/// The length of the longest key that a query names.
+fn longest_key(query: &Query) -> usize {
+    let mut longest = 0;
+    query.all_keys(&mut |key| {
+        longest = key.as_bytes().len().max(longest);
+        true
+    });
+    longest
 }
 
 /// The denial in an answer, if there is one.

@@ -145,6 +145,11 @@ impl Executor {
         }
         let (mut plan, mut shapes) =
             (Plan::new(max_value_bytes(&self.node), self.node.level()), Vec::with_capacity(calls.len()));
+        if plan.level < Level::LONG_KEYS
+            && calls.iter().any(|call| call.check_key_lengths(plan.level).is_err())
+        {
+            return None;
+        }
         if calls.first().is_some_and(|call| call.spec.writes()) {
             plan.commands.reserve(calls.len());
         } else {
@@ -153,7 +158,7 @@ impl Executor {
         }
         for call in calls {
             let shape = call.spec.planner?(&call.request, &mut plan).transpose()?;
-            if shape.is_err() && call.with_invalid_keys().is_some() {
+            if shape.is_err() && call.with_invalid_keys(plan.level).is_some() {
                 return None;
             }
             shapes.push(shape);

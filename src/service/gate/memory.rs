@@ -3,7 +3,10 @@
 //! The estimate of a container's capacity leaves this memory out, so it evicts no key. Anything that a connection can
 //! keep alive must therefore be counted and bounded here.
 
+use std::sync::atomic::Ordering;
+
 use super::phase::Gate;
+use crate::service::client_options::ClientOptions;
 use crate::service::memory::{CONNECTION_BYTES, Pressure};
 
 /// A smaller table of tracked keys is not worth the caches of its clients.
@@ -22,12 +25,25 @@ impl Gate {
             + connections * CONNECTION_BYTES
     }
 
-    /// Sets the memory budget of clients.
-    pub(crate) fn fit_clients(&self, budget_bytes: u64) {
+    pub(crate) fn client_options(&self) -> ClientOptions {
+        *self.client_options.lock()
+    }
+
+    pub(crate) fn set_client_options(&self, options: ClientOptions) {
+        *self.client_options.lock() = options;
+        if let Ok(kv) = self.kv() {
+            kv.subscriptions.hub.set_output_limits(options.output);
+        }
+    }
+
+    /// Sets the memory budget of clients, and the further memory that a raised limit for subscribers may take.
+    pub(crate) fn fit_clients(&self, budget_bytes: u64, backlog_bytes: u64) {
         self.memory().fit(budget_bytes);
         self.login_memory().fit(budget_bytes);
+        self.backlog_bytes.store(backlog_bytes, Ordering::Relaxed);
         if let Ok(kv) = self.kv() {
             kv.subscriptions.hub.fit(budget_bytes);
+            kv.subscriptions.hub.set_room(backlog_bytes);
         }
     }
 

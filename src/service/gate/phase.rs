@@ -1,7 +1,7 @@
 //! Shared by all front-ends: the node's phase (starting, serving, draining), the service, the memory of requests, and
 //! the metrics.
 
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 
 use parking_lot::Mutex;
@@ -15,6 +15,7 @@ use crate::commands::InfoSource;
 use crate::history::{Durations, FullSample, Sample};
 use crate::model::{NodeId, Timestamp};
 use crate::service::caller::Caller;
+use crate::service::client_options::ClientOptions;
 use crate::service::context::Requester;
 use crate::service::error::Error;
 use crate::service::kv::Kv;
@@ -52,6 +53,9 @@ pub struct Gate {
     certificates: Mutex<Vec<(&'static str, ReadExpiry)>>,
     info: OnceLock<InfoSource>,
     sessions: OnceLock<Weak<dyn RedisSessions>>,
+    pub(super) client_options: Mutex<ClientOptions>,
+    /// The memory that a raised limit for subscribers may take beside the budget of clients.
+    pub(super) backlog_bytes: AtomicU64,
     deployment: OnceLock<Deployment>,
     since: Instant,
 }
@@ -85,6 +89,8 @@ impl Gate {
             certificates: Mutex::default(),
             info: OnceLock::new(),
             sessions: OnceLock::new(),
+            client_options: Mutex::default(),
+            backlog_bytes: AtomicU64::new(0),
             deployment: OnceLock::new(),
             since: Instant::now(),
         }
@@ -173,6 +179,13 @@ impl Gate {
         if let Some(source) = self.info.get() {
             kv.node.set_info_source(Arc::clone(source));
         }
+        let sessions = self.sessions.get().cloned();
+        kv.node.set_clients_handler(Box::new(move |request| {
+            let sessions = sessions.as_ref().and_then(Weak::upgrade);
+            sessions.map(|sessions| sessions.answer_member(request)).unwrap_or_default()
+        }));
+        kv.subscriptions.hub.set_output_limits(self.client_options.lock().output);
+        kv.subscriptions.hub.set_room(self.backlog_bytes.load(Ordering::Relaxed));
         let _ = self.kv.set(kv);
     }
 

@@ -1,4 +1,4 @@
-//! [`RedisSessions`]: lets the HTTP front-end run commands with the code of the Redis front-end.
+//! [`RedisSessions`]: the Redis front-end, as the HTTP front-end and the other members reach it.
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
@@ -6,6 +6,7 @@ use futures_util::stream::BoxStream;
 
 use crate::commands::Requests;
 use crate::raft::Consistency;
+use crate::raft::message::{ClientsReply, ClientsRequest};
 use crate::service::context::Requester;
 
 /// The commands of one HTTP request.
@@ -25,4 +26,7 @@ pub(crate) trait RedisSessions: Send + Sync {
 
     /// Runs one SUBSCRIBE or PSUBSCRIBE. Each item has whole replies and messages. The last reply is an error.
     fn subscribe(&self, caller: &Requester, request: Requests) -> BoxStream<'static, Bytes>;
+
+    /// Responds to another member's request about the sessions of this node.
+    fn answer_member(&self, request: ClientsRequest) -> ClientsReply;
 }

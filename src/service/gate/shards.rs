@@ -22,8 +22,8 @@ use crate::service::execute::{Job, check_reply, read_limit};
 use crate::service::kv::Kv;
 use crate::service::shards::{MALFORMED, consistency_of, encode_error};
 
-/// No request is answered later, whatever its sender asks for.
-const MAX_REQUEST_TIME: Duration = Duration::from_secs(3_600);
+/// No request is answered later, whatever its sender asks for. It covers the longest timeout and the longest script.
+const MAX_REQUEST_TIME: Duration = Duration::from_secs(3 * 3_600);
 
 impl Gate {
     /// Starts to answer other shards on the current runtime.

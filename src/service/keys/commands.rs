@@ -6,6 +6,7 @@ use bytes::Bytes;
 
 use super::span::Traced;
 use super::strings::Keys;
+use super::work_time::work_time;
 use crate::boxed::boxed;
 use crate::commands::{Call, Crossing, Protocol, Replies, Requests, Terms, Token, Tokens, renames};
 use crate::model::Database;
@@ -115,6 +116,10 @@ impl Keys {
     ) -> Result<Executed, Error> {
         let mut timed = self.time(operation, caller, calls.iter().flat_map(Call::keys).next());
         timed.context.principal = &terms.principal;
+        let work_time = work_time(&self.node, calls, terms.is_atomic, self.config.request_timeout);
+        if !work_time.is_zero() {
+            timed.context.allow_work(work_time);
+        }
         let context = &timed.context;
         let job = Job { terms: &terms, consistency, context };
         let is_misrouted = |replies: &Replies| replies.ends.is_empty() && replies.misrouted.is_some();

@@ -11,6 +11,7 @@ mod span;
 mod steps;
 mod streams;
 mod strings;
+mod work_time;
 
 pub use batch::{Step, StepDone};
 pub(crate) use content::{CollectionEntry, Content};

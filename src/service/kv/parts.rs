@@ -65,6 +65,7 @@ impl Kv {
         quorum_timeout: Duration,
         watch: WatchConfig,
     ) -> Kv {
+        node.set_queue_timeout(config.request_timeout);
         let keys = Arc::new(keys(&node, config, past.map(Arc::new), quorum_timeout));
         let subscriptions = Arc::new(Subscriptions {
             node: node.clone(),

@@ -53,6 +53,16 @@ impl Kv {
         (registry.script_count(), registry.script_bytes())
     }
 
+    /// Ends each script after a short time, or lets scripts run in full again.
+    pub(crate) fn set_scripts_stopping(&self, is_stopping: bool) {
+        self.node.script_stops().set_stopping(is_stopping);
+    }
+
+    /// The accounted bytes of all libraries.
+    pub(crate) fn library_bytes(&self) -> usize {
+        self.node.registry().libraries().iter().map(|library| library.size()).sum()
+    }
+
     /// The numbers of libraries and of functions, as this node has them.
     pub(crate) fn libraries(&self) -> (usize, usize) {
         let registry = self.node.registry();

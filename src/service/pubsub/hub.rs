@@ -15,6 +15,7 @@ use crate::commands::{REPORT_INTERVAL, Report};
 use crate::model::{Channels, Role, Scope};
 use crate::raft::message::Subscribers;
 use crate::raft::{AccountTotals, Node, Permit};
+use crate::service::client_options::OutputLimits;
 use crate::service::shards::Shards;
 use crate::service::watchers::Registration;
 
@@ -67,6 +68,15 @@ impl Hub {
     /// Sizes the buffers for this memory budget of clients.
     pub(crate) fn fit(&self, budget_bytes: u64) {
         self.state.lock().routes.fit(budget_bytes);
+    }
+
+    pub(crate) fn set_output_limits(&self, limits: OutputLimits) {
+        self.state.lock().routes.limits = limits;
+    }
+
+    /// Sets the further memory that a raised limit for subscribers may take.
+    pub(crate) fn set_room(&self, bytes: u64) {
+        self.state.lock().routes.room_bytes = bytes as usize;
     }
 
     /// Frees the tracked keys, if they take more than `bytes`. Their clients get one invalidation of all keys.

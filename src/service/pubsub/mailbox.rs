@@ -8,9 +8,9 @@ use std::task::{Context, Poll};
 use bytes::Bytes;
 use futures_util::task::AtomicWaker;
 use parking_lot::Mutex;
+use tokio::time::Instant;
 
-/// A client is closed when this many bytes wait for it. Redis has the same limit.
-const MAX_BACKLOG_BYTES: usize = 32 << 20;
+use crate::service::client_options::{OutputLimit, OutputLimits};
 
 /// The memory of a push beside its bytes.
 const PUSH_BYTES: usize = 96;
@@ -48,12 +48,30 @@ struct Content {
 
 /// The queue of a connection.
 pub(crate) struct Mailbox {
-    queue: Mutex<VecDeque<Push>>,
+    queue: Mutex<Queue>,
     /// The bytes of the queue. Changes under its lock.
     bytes: AtomicUsize,
     waker: AtomicWaker,
     /// Ends the connection.
     close: Box<dyn Fn() + Send + Sync>,
+}
+
+struct Queue {
+    pushes: VecDeque<Push>,
+    /// The limit that the hub has set last.
+    limit: OutputLimit,
+    /// Since when the backlog has been above the soft limit.
+    above_soft_since: Option<Instant>,
+}
+
+impl Queue {
+    fn is_exceeded_by(&mut self, backlog: usize) -> bool {
+        let OutputLimit { soft_bytes, soft_time, .. } = self.limit;
+        let is_above_soft = soft_bytes > 0 && backlog >= soft_bytes;
+        self.above_soft_since = is_above_soft.then(|| self.above_soft_since.unwrap_or_else(Instant::now));
+        self.limit.is_above_hard(backlog)
+            || self.above_soft_since.is_some_and(|since| since.elapsed() > soft_time)
+    }
 }
 
 impl Push {
@@ -70,6 +88,12 @@ impl Push {
     /// The push for Sentinel subscribers. It is small and rare, so no budget counts it.
     pub(crate) fn member_lost(address: String) -> Push {
         Push::new(PushKind::MemberLost, address.into(), 0, &Arc::default())
+    }
+
+    /// An invalidation from a client of another member. An empty key stands for all. Only its mailbox counts it.
+    pub(crate) fn redirected(key: &[u8]) -> Push {
+        let kind = if key.is_empty() { PushKind::Flush } else { PushKind::Invalidation };
+        Push { is_redirected: true, ..Push::new(kind, Bytes::copy_from_slice(key), 0, &Arc::default()) }
     }
 
     pub(crate) fn bytes(&self) -> &Bytes {
@@ -89,22 +113,35 @@ impl Drop for Content {
 
 impl Mailbox {
     pub(crate) fn new(close: impl Fn() + Send + Sync + 'static) -> Mailbox {
-        let (queue, bytes, waker) = Default::default();
-        Mailbox { queue, bytes, waker, close: Box::new(close) }
+        let queue =
+            Queue { pushes: VecDeque::new(), limit: OutputLimits::default().pubsub, above_soft_since: None };
+        Mailbox {
+            queue: Mutex::new(queue),
+            bytes: AtomicUsize::new(0),
+            waker: AtomicWaker::new(),
+            close: Box::new(close),
+        }
     }
 
     /// Queues a push. Closes the connection and returns `false` if too much waits already.
     pub(crate) fn push(&self, push: Push) -> bool {
+        self.push_within(push, None)
+    }
+
+    /// As [`Mailbox::push`]. A `limit` also holds for later pushes.
+    pub(super) fn push_within(&self, push: Push, limit: Option<OutputLimit>) -> bool {
         let mut queue = self.queue.lock();
+        queue.limit = limit.unwrap_or(queue.limit);
         let backlog = self.bytes.fetch_add(push.cost(), Ordering::AcqRel);
-        queue.push_back(push);
+        queue.pushes.push_back(push);
+        let is_exceeded = queue.is_exceeded_by(backlog);
         drop(queue);
-        match backlog {
-            0 => self.waker.wake(),
-            1..MAX_BACKLOG_BYTES => {}
-            _ => self.close(),
+        if is_exceeded {
+            self.close();
+        } else if backlog == 0 {
+            self.waker.wake();
         }
-        backlog < MAX_BACKLOG_BYTES
+        !is_exceeded
     }
 
     /// The bytes that wait.
@@ -120,10 +157,10 @@ impl Mailbox {
 
     /// Takes the oldest pushes, until they have `max_bytes`.
     pub(crate) fn take(&self, max_bytes: usize) -> VecDeque<Push> {
-        let mut queue = self.queue.lock();
+        let queue = &mut self.queue.lock().pushes;
         if self.backlog() <= max_bytes {
             self.bytes.store(0, Ordering::Release);
-            return std::mem::take(&mut queue);
+            return std::mem::take(queue);
         }
         let (mut taken, mut bytes) = (VecDeque::new(), 0);
         while bytes < max_bytes

@@ -12,6 +12,7 @@ use super::tracking::Tracked;
 use crate::commands::{Output, Protocol, glob, may_monitor};
 use crate::model::{Access, Message, Principal, Scope};
 use crate::raft::{Events, Permit};
+use crate::service::client_options::OutputLimits;
 
 /// A report ends with the name at which it reaches this size.
 const REPORT_BYTES: usize = 256 << 10;
@@ -35,6 +36,9 @@ pub(crate) struct PubSubStats {
     pub(crate) subscribers: usize,
     pub(crate) trackers: usize,
     pub(crate) tracked_keys: usize,
+    /// Pairs of a tracked key and a client.
+    pub(crate) tracked_items: usize,
+    pub(crate) tracked_prefixes: usize,
     pub(crate) tracked_bytes: u64,
     /// Messages and invalidations that were queued for a client.
     pub(crate) pushes: u64,
@@ -64,6 +68,9 @@ pub(super) struct Routes {
     /// Memory for the pushes of all clients, and as much again for tracked keys. Beyond it, the client with the largest
     /// backlog is closed, or keys are invalidated although they have not changed.
     max_bytes: usize,
+    pub(super) limits: OutputLimits,
+    /// The memory up to which `limits` can raise that for pushes.
+    pub(super) room_bytes: usize,
     pushes: u64,
     slow_clients: u64,
 }
@@ -136,6 +143,8 @@ impl Routes {
             subscribers: self.subscription_counts.len(),
             trackers: self.clients.values().filter(|client| client.tracking.is_some()).count(),
             tracked_keys: self.tracked.key_count(),
+            tracked_items: self.tracked.item_count,
+            tracked_prefixes: self.tracked.prefix_count(),
             tracked_bytes: self.tracked.bytes() as u64,
             pushes: self.pushes,
             slow_clients: self.slow_clients,
@@ -287,12 +296,22 @@ impl Routes {
         for id in ids {
             let Some(client) = self.clients.get(id).filter(|client| wants(client)) else { continue };
             self.pushes += 1;
-            if !client.mailbox.push(push.clone()) {
+            let limit = if self.subscription_counts.contains_key(id) {
+                self.limits.pubsub
+            } else {
+                self.limits.normal
+            };
+            if !client.mailbox.push_within(push.clone(), Some(limit)) {
                 self.close_slow(*id);
             }
         }
         drop(push);
-        while self.queued_bytes.load(Ordering::Relaxed) > self.max_bytes {
+        // Beyond the default, a limit for subscribers takes memory beside the budget.
+        let raised =
+            self.limits.subscriber_bytes().saturating_sub(OutputLimits::default().subscriber_bytes());
+        while self.queued_bytes.load(Ordering::Relaxed)
+            > self.max_bytes.saturating_add(raised.min(self.room_bytes))
+        {
             let backlogs = self.clients.iter().map(|(id, client)| (client.mailbox.backlog(), *id));
             let Some((1.., slowest)) = backlogs.max() else { break };
             self.close_slow(slowest);

@@ -13,6 +13,8 @@ const CLIENT_BYTES: usize = 16;
 pub(super) struct Tracked {
     keys: BTreeMap<Bytes, BTreeSet<u64>>,
     bytes: usize,
+    /// The number of pairs of a key and a client.
+    pub(super) item_count: usize,
     prefixes: BTreeMap<Bytes, BTreeSet<u64>>,
     /// The number of prefixes of each length.
     lengths: BTreeMap<usize, usize>,
@@ -23,6 +25,10 @@ pub(super) struct Tracked {
 impl Tracked {
     pub(super) fn key_count(&self) -> usize {
         self.keys.len()
+    }
+
+    pub(super) fn prefix_count(&self) -> usize {
+        self.prefixes.len()
     }
 
     /// The memory of the keys.
@@ -46,6 +52,7 @@ impl Tracked {
         }
         if self.keys.get_mut(key).is_some_and(|clients| clients.insert(client)) {
             self.bytes += CLIENT_BYTES;
+            self.item_count += 1;
         }
     }
 
@@ -68,11 +75,12 @@ impl Tracked {
     pub(super) fn take_key(&mut self, key: &[u8]) -> BTreeSet<u64> {
         let Some(clients) = self.keys.remove(key) else { return BTreeSet::new() };
         self.bytes -= KEY_BYTES + key.len() + clients.len() * CLIENT_BYTES;
+        self.item_count -= clients.len();
         clients
     }
 
     pub(super) fn clear_keys(&mut self) {
-        (self.keys, self.bytes) = Default::default();
+        (self.keys, self.bytes, self.item_count) = Default::default();
     }
 
     /// The clients that have a prefix of this key.

@@ -133,8 +133,15 @@ impl<'a, 'c> Division<'a, 'c> {
         for (number, call @ Call { spec, request }) in calls.iter().enumerate() {
             let mut reply = Merged::Whole(Bytes::new());
             // Each part of a malformed command could be valid by itself.
-            match spec.planner.filter(|_| spec.is_divisible()).map(|planner| planner(request, &mut plan)) {
-                Some(Err(failure)) if call.with_invalid_keys().is_none() => reply = Merged::Failed(failure),
+            let level = plan.level;
+            let planned = spec.planner.filter(|_| spec.is_divisible()).map(|planner| {
+                call.check_key_lengths(level)?;
+                planner(request, &mut plan)
+            });
+            match planned {
+                Some(Err(failure)) if call.with_invalid_keys(level).is_none() => {
+                    reply = Merged::Failed(failure)
+                }
                 Some(_) => {
                     let positions = spec.declared_keys().flat_map(|keys| keys.positions(request));
                     left.extend(positions.map(|at| Piece { call: number, key_at: Some(at) }));

@@ -28,7 +28,7 @@ use super::events::{Changes, Event, Update, Watch, WatchKeys};
 use super::positions::Watches;
 use super::shards::Polls;
 use crate::boxed::boxed;
-use crate::model::limits::MAX_KEY_BYTES;
+use crate::model::limits::MAX_LONG_KEY_BYTES;
 use crate::model::{Bookmark, Principal, Query, SlotSet};
 use crate::raft::{Consistency, FeedReader};
 use crate::service::context::{Context, Requester};
@@ -84,7 +84,7 @@ impl Watcher {
     ) -> Result<Watcher, Error> {
         let context = &Context::new(caller, watches.config.request_timeout);
         let query = match &request.keys {
-            WatchKeys::Prefix(prefix) if prefix.len() > MAX_KEY_BYTES => {
+            WatchKeys::Prefix(prefix) if prefix.len() > MAX_LONG_KEY_BYTES => {
                 return Err(Error::KeyTooLarge(prefix.len()));
             }
             WatchKeys::Prefix(_) => Query::Many(Vec::new()),

@@ -7,7 +7,7 @@ use super::cut::RecordRef;
 use super::invalid::Invalid;
 use super::parts::Assembler;
 use crate::model::codec::AccountRecord;
-use crate::model::limits::{MAX_DEADLINE_MS, MAX_KEY_BYTES, MAX_RESULT_BYTES, MAX_VALUE_BYTES};
+use crate::model::limits::{MAX_DEADLINE_MS, MAX_RESULT_BYTES, MAX_VALUE_BYTES};
 use crate::model::{Class, Database, Level, RegistryChange, ShardState, Slot};
 use crate::store::Globals;
 use crate::store::accounts::Accounts;
@@ -149,7 +149,7 @@ pub(super) fn validate(globals: &Globals, record: &RecordRef<'_>) -> Result<(Dat
     // A move stages a long value with its key and framing.
     let max_bytes =
         if globals.level < Level::LONG_VALUES { MAX_VALUE_BYTES } else { MAX_RESULT_BYTES as u64 };
-    let is_valid = (1..=MAX_KEY_BYTES).contains(&record.key.len())
+    let is_valid = globals.level.allows_key(record.key)
         && record.value.len() as u64 <= max_bytes
         && (1..=globals.revision).contains(&record.version.0)
         && (1..=globals.recency).contains(&record.recency.position())

@@ -21,8 +21,8 @@ pub(crate) enum Fault {
     /// The feature level has no databases yet.
     Level,
     Denied(Denial),
-    /// The unit has read or computed more than [`MAX_READ_BYTES`](crate::model::limits::MAX_READ_BYTES).
-    TooMuchWork,
+    /// The unit has read or computed more than this many bytes.
+    TooMuchWork(u64),
     /// Its mutations or its result exceed this many bytes.
     TooLarge(usize),
     /// The node has too little free memory to compute it.

@@ -53,7 +53,7 @@ impl View<'_> {
     pub(super) fn forget_pops(&mut self, key: &Key) {
         let may_have_pops =
             self.has_pops || self.registry.as_ref().is_some_and(|registry| registry.pops().has(key));
-        if may_have_pops && Key::is_valid(key.as_bytes()) {
+        if may_have_pops && self.level.allows_key(key.as_bytes()) {
             self.change_registry(RegistryChange::ForgetPops(key.clone()));
         }
     }

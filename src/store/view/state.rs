@@ -148,6 +148,8 @@ pub(crate) struct View<'a> {
     pub(crate) spare_bytes: u64,
     /// The memory that each other voter can spare for the mutations.
     pub(crate) peer_spare_bytes: u64,
+    /// The maximum [work](View::spend) of a unit.
+    pub(crate) max_work_bytes: u64,
     /// The memory that the running command has taken.
     pub(super) allocated_bytes: usize,
     /// The memory of padded and copied strings.
@@ -235,6 +237,7 @@ impl<'a> View<'a> {
             has_pending: false,
             spare_bytes: u64::MAX,
             peer_spare_bytes: u64::MAX,
+            max_work_bytes: MAX_READ_BYTES,
             allocated_bytes: 0,
             string_bytes: 0,
         }
@@ -304,8 +307,8 @@ impl<'a> View<'a> {
     /// Counts work, in bytes read or computed. Call it before work that the request's size does not bound.
     pub(crate) fn spend(&mut self, bytes: u64) -> Result<(), Fault> {
         self.spent_bytes = self.spent_bytes.saturating_add(bytes);
-        if self.spent_bytes - self.mark.spent_bytes > MAX_READ_BYTES {
-            return Err(self.fail(Fault::TooMuchWork));
+        if self.spent_bytes - self.mark.spent_bytes > self.max_work_bytes {
+            return Err(self.fail(Fault::TooMuchWork(self.max_work_bytes)));
         }
         Ok(())
     }
@@ -334,7 +337,7 @@ impl<'a> View<'a> {
         if key.database() != Database::DEFAULT && self.level < Level::TYPES {
             return Err(Fault::Level);
         }
-        if access == Access::Read && Key::is_valid(key.as_bytes()) {
+        if access == Access::Read && self.level.allows_key(key.as_bytes()) {
             self.reads.add(key.as_bytes());
         }
         Ok(())
@@ -357,7 +360,7 @@ impl<'a> View<'a> {
         if self.keys.get_mut(key).is_some() {
             return Ok(());
         }
-        if !Key::is_valid(key.as_bytes()) {
+        if !self.level.allows_key(key.as_bytes()) {
             self.insert(key.clone(), None);
             return Ok(());
         }

@@ -7,7 +7,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::row::Item;
 use crate::commands::check_channel;
-use crate::model::limits::MAX_KEY_BYTES;
+use crate::model::limits::MAX_LONG_KEY_BYTES;
 use crate::model::{Bookmark, Database, Principal, Scope};
 use crate::service::{Error, Gate, Listener, Mailbox, Watch, WatchKeys, Watcher};
 use crate::ui::fields::{Fields, link};
@@ -27,12 +27,12 @@ impl Filter {
     pub(super) fn of(query: &Fields) -> Result<Filter, Error> {
         let Some(pattern) = query.bytes("pattern") else {
             let prefix = query.bytes("prefix").unwrap_or_default();
-            if prefix.len() > MAX_KEY_BYTES {
+            if prefix.len() > MAX_LONG_KEY_BYTES {
                 return Err(Error::KeyTooLarge(prefix.len()));
             }
             return Ok(Filter::Keys { database: query.database()?, prefix: prefix.to_vec() });
         };
-        check_channel(pattern)?;
+        check_channel(Scope::Pattern, pattern)?;
         Ok(Filter::Channels { pattern: if pattern.is_empty() { b"*".to_vec() } else { pattern.to_vec() } })
     }
 

@@ -17,6 +17,9 @@ use crate::ui::words::is_plain;
 /// Longest value in a command. A longer one comes from a file.
 const INLINE_BYTES: usize = 2 << 10;
 
+/// Longest URL in a command. With its headers, a request may have 64 KiB.
+const MAX_URL_BYTES: usize = 60 << 10;
+
 /// The default port of `redis-cli`.
 const REDIS_PORT: u16 = 6_379;
 
@@ -91,6 +94,9 @@ pub(super) fn commands(
         command("Read with curl", format!("{curl} {}", quote(&reading))),
         command("Write with curl", format!("{curl} -X PUT {data} {}", quote(&writing))),
     ];
+    if writing.len() > MAX_URL_BYTES {
+        commands.clear();
+    }
     if let (Some(program), Some(key)) = (redis_cli(server, key.database()), quoted(key.as_bytes())) {
         commands.push(command("Read with redis-cli", format!("{program} GET {key}")));
         let writing = match (inline, ttl_ms) {

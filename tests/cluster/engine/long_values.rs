@@ -63,11 +63,11 @@ fn a_long_write_goes_through_a_failover() {
     one_history(&[survivor, other]);
 }
 
-/// Goal: on slow disks a long write gives up after half of its timeout, so the write behind it succeeds.
+/// Goal: on slow disks a long write outlasts the timeout, and the write that times out behind it has no effect.
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs LD_PRELOAD")]
-fn a_long_write_that_is_too_slow_has_no_effect() {
-    let places = places().with("wal.segment_bytes", "128MiB").with("http.request_timeout_ms", "16000");
+fn a_long_write_finishes_on_slow_disks() {
+    let places = places().with("wal.segment_bytes", "128MiB").with("http.request_timeout_ms", "5000");
     let disk = SlowDisk::at(places.directory_of("slow"));
     let starting = [0, 1, 2].map(|n| places.try_begin_with(n, &shim::variables(Some(&disk), &[])));
     let [mut leader, _others @ ..] = by_role(starting.map(|node| node.join().unwrap().unwrap()).into());
@@ -77,8 +77,8 @@ fn a_long_write_that_is_too_slow_has_no_effect() {
     disk.take(Duration::from_millis(900));
     long.begin_with("SET long ?", &long_value(4).repeat(5));
     eventually("it is being staged", || (last_log_index(&leader) >= before + 3).then_some(()));
-    short.check(&[("SET short 1", "OK")]);
-    let reply = long.text();
-    assert!(reply.starts_with("-TRYAGAIN"), "{reply}");
-    short.check(&[("EXISTS long", "0")]);
+    short.check(&[("SET short 1", "-TRYAGAIN")]);
+    assert_eq!(long.text(), "OK");
+    disk.take(Duration::ZERO);
+    short.check(&[("EXISTS long", "1"), ("EXISTS short", "0")]);
 }

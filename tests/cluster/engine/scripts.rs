@@ -70,7 +70,7 @@ fn a_running_script_is_killed_from_another_node() {
     assert!(runner.text().starts_with("-ERR Script killed by user"));
     assert_eq!(runner.call("GET trace"), "nil");
     let flood = "local s = string.rep('x', 2^20) for i = 1, 130 do redis.call('set', i, s) end";
-    assert!(runner.eval(flood, "0").starts_with("-ERR a request may read or compute at most"));
+    assert!(runner.eval(flood, "0").starts_with("-ERR a command or transaction may write at most"));
     assert_eq!(last_log_index(&nodes[0]), entries);
     assert!(runner.eval("local function f() return f() + 1 end return f()", "0").contains("stack overflow"));
 }

@@ -338,7 +338,7 @@ fn a_batch_does_nothing_if_a_step_fails() {
             (json!({"op": "delete", "key": "text", "if_version": 2}), 412, "precondition-failed"),
             (json!({"op": "incr", "key": "text"}), 409, "not-an-integer"),
             (json!({"op": "get", "key": ""}), 400, "invalid-argument"),
-            (json!({"op": "get", "key": "k".repeat(4_097)}), 400, "key-too-large"),
+            (json!({"op": "get", "key": "k".repeat(65_536)}), 400, "key-too-large"),
             (json!({"op": "set", "key": "k", "value": "v".repeat((8 << 20) + 1)}), 413, "value-too-large"),
             (json!({"op": "set", "key": "k"}), 400, "invalid-argument"),
             (json!({"op": "set", "key": "k", "value": "v", "value_base64": ""}), 400, "invalid-argument"),

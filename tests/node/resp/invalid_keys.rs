@@ -17,7 +17,7 @@ fn they_are_absent_and_cannot_be_written() {
     for mut node in layouts(&[]) {
         let mut link = Link::to_node(&mut node);
         link.check(&[("CONFIG SET notify-keyspace-events KA", "OK"), ("SET a 1", "OK")]);
-        for key in [String::new(), "k".repeat(4_097)] {
+        for key in [String::new(), "k".repeat(65_536)] {
             let mut run = |key: &str| {
                 Vec::from_iter(
                     FINDING_NOTHING.split("; ").map(|line| (line, link.call(&line.replace('?', key)))),

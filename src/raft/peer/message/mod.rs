@@ -18,6 +18,7 @@
 
 mod backup;
 mod batch;
+mod clients;
 mod envelope;
 mod forward;
 mod leader;
@@ -32,6 +33,7 @@ mod work;
 
 pub(crate) use backup::*;
 pub(crate) use batch::*;
+pub(crate) use clients::*;
 pub(crate) use envelope::*;
 pub(crate) use forward::*;
 pub(crate) use leader::*;

@@ -4,6 +4,7 @@
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 
+use super::clients::{ClientsReply, ClientsRequest};
 use super::envelope::Id;
 use super::forward::{Forward, Forwarded};
 use super::leader::{Accepted, KillScript, LeaseGrant, LeaseRequest, Subscribers};
@@ -319,7 +320,7 @@ pub(crate) struct Received {}
 pub(crate) struct Request {
     #[prost(
         oneof = "PeerRequest",
-        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 25, 26, 27"
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 25, 26, 27, 28"
     )]
     pub(crate) body: Option<PeerRequest>,
 }
@@ -370,12 +371,14 @@ pub(crate) enum PeerRequest {
     /// Syncs the entries in the log. Versions before 0.4 reject it.
     #[prost(message, tag = "27")]
     SyncLog(()),
+    #[prost(message, tag = "28")]
+    ClientsRequest(ClientsRequest),
 }
 
 /// The answer to a call.
 #[derive(Clone, PartialEq, prost::Message)]
 pub(crate) struct Response {
-    #[prost(oneof = "PeerResponse", tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15")]
+    #[prost(oneof = "PeerResponse", tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16")]
     pub(crate) body: Option<PeerResponse>,
 }
 
@@ -412,6 +415,8 @@ pub(crate) enum PeerResponse {
     Accepted(Accepted),
     #[prost(message, tag = "15")]
     LeaseGrant(LeaseGrant),
+    #[prost(message, tag = "16")]
+    ClientsReply(ClientsReply),
 }
 
 /// A request on a stream of many. It has either `request` or `forward`.

@@ -144,7 +144,7 @@ impl KeyMessage {
     }
 
     pub(crate) fn decode(self) -> Option<Key> {
-        Some(Key::new(self.bytes).ok()?.in_database(Database::new(self.database).ok()?))
+        Some(Key::parse(self.bytes).ok()?.in_database(Database::new(self.database).ok()?))
     }
 }
 

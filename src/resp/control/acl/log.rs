@@ -2,7 +2,7 @@
 
 use crate::clock::{Clock, SystemClock};
 use crate::commands::{Call, Failure, Output, Refusal, Request};
-use crate::model::limits::MAX_CHANNEL_BYTES;
+use crate::model::limits::MAX_PATTERN_BYTES;
 use crate::resp::control::connection::ok;
 use crate::resp::session::{DEFAULT_USER, Denied, Session};
 use crate::service::{Code, Error, Executed};
@@ -99,7 +99,7 @@ pub(crate) fn note(session: &Session, call: &Call<'_>, is_in_multi: bool) {
         // The command has opened a key that it does not declare. The reply does not name that key.
         None => ("key", if call.spec.scripting.is_some() { "lua" } else { context }, name),
     };
-    let object = object.get(..MAX_CHANNEL_BYTES).unwrap_or(object).to_vec();
+    let object = object.get(..MAX_PATTERN_BYTES).unwrap_or(object).to_vec();
     let user = session.client.labels.lock().user.clone().unwrap_or_else(|| DEFAULT_USER.to_owned());
     add(session, Denied { reason, context, object, user });
 }

@@ -28,7 +28,7 @@ const RULES: &[Rule] = &[
     },
     // Valkey GLIDE does not start if several of its addresses are masters.
     Rule {
-        client: |labels| labels.library.starts_with("Glide"),
+        client: is_glide,
         condition: |session| {
             session.shared.has_glide_replicas
                 && !session.is_cluster_mode()
@@ -36,6 +36,8 @@ const RULES: &[Rule] = &[
         },
         topology: Topology::FollowerIsReplica,
     },
+    // Its cluster client asks several members for the map, and retries until a majority of the replies is equal.
+    Rule { client: is_glide, condition: |_| true, topology: Topology::CommonMap },
     // Redisson asks a random sentinel each second. It takes another address for a failover, and drops its blocking pops.
     Rule { client: |labels| labels.is_redisson, condition: |_| true, topology: Topology::LeaderIsMaster },
     // `resp.sentinel_master` is for other clients that compare sentinels, and for those that need a replica.
@@ -61,6 +63,8 @@ pub(super) enum Topology {
     NoSlots,
     /// INFO at a follower reports a replica, if the client asks the leader too.
     FollowerIsReplica,
+    /// The plain map names the leader as the master, and is the same on all members.
+    CommonMap,
     /// SENTINEL names the leader as the master, and the followers as its replicas.
     LeaderIsMaster,
     /// SENTINEL and the plain map name the leader in place of this node.
@@ -97,6 +101,10 @@ pub(super) async fn detect_proxy(session: &mut Session) {
     if let Some(remote) = session.client.remote.filter(|_| is_needed) {
         session.is_proxied = boxed(session.shared.proxies.resolves_to(remote.ip())).await;
     }
+}
+
+fn is_glide(labels: &Labels) -> bool {
+    labels.library.starts_with("Glide")
 }
 
 /// valkey-go is a fork of rueidis. The names of other libraries of Valkey begin with its name.

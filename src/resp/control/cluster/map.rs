@@ -11,11 +11,13 @@
 use std::collections::BTreeSet;
 
 use super::audience::{Topology, detect_proxy};
-use super::topology::{Other, member_id, node_id, others, own_address, split, usable};
+use super::topology::{
+    Other, common_address, is_silent, member_id, node_id, others, own_address, split, usable,
+};
 use crate::commands::Failure;
 use crate::model::{Address, HashSlot, NodeId, Phase, SlotRange};
 use crate::resp::session::Session;
-use crate::service::{Error, Kv, ShardView};
+use crate::service::{ClusterView, Error, Kv, MemberStatus, ShardView};
 
 const ALL_SLOTS: SlotRange = 0..HashSlot::COUNT;
 
@@ -105,14 +107,17 @@ impl Map {
         let view = kv.members.cluster(&session.principal()).await?;
         let (node, (host, port)) = (&view.node, own_address(session));
         let own_id = member_id(node, node.node);
+        if Topology::CommonMap.applies(session)
+            && let Some(shard) = Shard::common(session, kv, &view)
+        {
+            return Ok(Map { own_id, epoch: 1, shards: vec![shard] });
+        }
         let master = Place { id: own_id.clone(), host, port, offset: node.commit_index };
         let mut shard =
             Shard { slots: vec![ALL_SLOTS], master, replicas: Vec::new(), is_down: false, is_own: true };
         for Other { member, host, port } in others(session, &view).into_iter().filter(Other::is_reachable) {
-            if shard.places().all(|place| (&place.host, place.port) != (&host, port)) {
-                let offset = member.matched_index.unwrap_or(0);
-                shard.replicas.push(Place { id: member_id(node, member.node), host, port, offset });
-            }
+            let offset = member.matched_index.unwrap_or(0);
+            shard.add_replica(Place { id: member_id(node, member.node), host, port, offset });
         }
         let heir =
             node.leader.filter(|_| Topology::NeverMaster.applies(session)).map(|id| member_id(node, id));
@@ -155,6 +160,34 @@ impl Map {
 }
 
 impl Shard {
+    /// This shard as all its members describe it. `None` without a leader that clients can reach.
+    fn common(session: &Session, kv: &Kv, view: &ClusterView) -> Option<Shard> {
+        let place = |member: &MemberStatus| {
+            let (host, port) = common_address(session, kv, member.node)?;
+            Some(Place {
+                id: member_id(&view.node, member.node),
+                host,
+                port,
+                offset: member.matched_index.unwrap_or(0),
+            })
+        };
+        let members = &view.cluster.members;
+        let master = place(members.iter().find(|member| Some(member.node) == view.node.leader)?)?;
+        let mut shard =
+            Shard { slots: vec![ALL_SLOTS], master, replicas: Vec::new(), is_down: false, is_own: true };
+        for replica in members.iter().filter(|member| !is_silent(member)).filter_map(place) {
+            shard.add_replica(replica);
+        }
+        Some(shard)
+    }
+
+    /// Members behind one load balancer share an address, and clients keep one role for each address.
+    fn add_replica(&mut self, replica: Place) {
+        if self.places().all(|place| (&place.host, place.port) != (&replica.host, replica.port)) {
+            self.replicas.push(replica);
+        }
+    }
+
     /// The master, then the replicas.
     pub(super) fn places(&self) -> impl Iterator<Item = &Place> {
         std::iter::once(&self.master).chain(&self.replicas)

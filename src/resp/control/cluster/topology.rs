@@ -15,15 +15,15 @@ pub(in crate::resp::control) struct Other<'a> {
 }
 
 impl Other<'_> {
-    /// Whether the leader has waited for its answer for a second or longer.
-    fn is_silent(&self) -> bool {
-        self.member.silent.is_some_and(|silent| silent.as_secs() > 0)
-    }
-
     /// Whether clients can be sent to it.
     pub(in crate::resp::control) fn is_reachable(&self) -> bool {
-        self.port > 0 && !self.is_silent()
+        self.port > 0 && !is_silent(self.member)
     }
+}
+
+/// Whether the leader has waited for the member's answer for a second or longer.
+pub(super) fn is_silent(member: &MemberStatus) -> bool {
+    member.silent.is_some_and(|silent| silent.as_secs() > 0)
 }
 
 /// The other members.
@@ -63,7 +63,7 @@ fn member_address(session: &Session, member: NodeId, peer_host: &str, guessed_po
 /// The other members that are known to respond to the leader.
 pub(in crate::resp::control) fn replicas<'a>(session: &Session, view: &'a ClusterView) -> Vec<Other<'a>> {
     let mut others = others(session, view);
-    others.retain(|other| other.member.silent.is_some() && !other.is_silent());
+    others.retain(|other| other.member.silent.is_some() && !is_silent(other.member));
     others
 }
 

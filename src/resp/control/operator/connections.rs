@@ -1,39 +1,147 @@
-//! CLIENT LIST and CLIENT KILL.
+//! CLIENT LIST, CLIENT KILL and CLIENT UNBLOCK.
+//!
+//! They cover all members of the shard if they name ids, or if they come through the proxy. Otherwise they cover this node.
+
+use bytes::Bytes;
 
 use super::filter::{Filters, Usage};
-use crate::commands::{Failure, Output, Request};
+use crate::boxed::boxed;
+use crate::commands::{Failure, Output, Request, Requests};
 use crate::resp::control::connection::ok;
-use crate::resp::session::Session;
+use crate::resp::session::{Session, Shared, Unblock};
+use crate::service::{ClientsReply, ClientsRequest, NoReply};
 
-pub(crate) fn list(session: &Session, request: &Request<'_>, output: &mut Output) -> Result<(), Failure> {
-    let clients = Filters::read(session, request, Usage::List)?.select(session);
-    let lines: String = clients.iter().map(|client| client.describe() + "\n").collect();
-    output.text(&lines);
+/// The result of a command on one node or on several.
+#[derive(Default)]
+struct Outcome {
+    reply: ClientsReply,
+    /// The number of clients that it names by their ids, if it does.
+    id_count: Option<usize>,
+    /// Whether it has killed its own client.
+    has_killed_caller: bool,
+    /// The members that may have further clients.
+    missing: Vec<NoReply>,
+}
+
+impl Outcome {
+    fn has_all_ids(&self) -> bool {
+        self.id_count.is_some_and(|count| self.reply.count >= count as u64)
+    }
+
+    /// Fails if an id may belong to a member that cannot be asked. The clients of a lost member are gone.
+    fn check_versions(&self) -> Result<(), Failure> {
+        match self.missing.iter().find(|cause| self.id_count.is_some() && matches!(cause, NoReply::TooOld(_)))
+        {
+            Some(cause) => Err(Failure::new(format!("ERR cannot reach a client of another node: {cause}"))),
+            None => Ok(()),
+        }
+    }
+}
+
+pub(crate) async fn list(
+    session: &Session,
+    request: &Request<'_>,
+    output: &mut Output,
+) -> Result<(), Failure> {
+    let outcome = run(session, request).await?;
+    outcome.check_versions()?;
+    output.text(&outcome.reply.lines);
     Ok(())
 }
 
-pub(crate) fn kill(session: &mut Session, request: &Request<'_>, output: &mut Output) -> Result<(), Failure> {
-    let is_old_form = request.len() == 3;
-    let filters = if is_old_form {
-        Filters::of_address(request.word(2))
-    } else {
-        Filters::read(session, request, Usage::Kill)?
-    };
-    let chosen = filters.select(session);
-    for client in &chosen {
-        if client.id == session.client.id {
-            // This client still gets its reply.
-            session.is_closing = true;
-        } else {
-            client.watch.close();
+pub(crate) async fn unblock(
+    session: &Session,
+    request: &Request<'_>,
+    output: &mut Output,
+) -> Result<(), Failure> {
+    let outcome = run(session, request).await?;
+    outcome.check_versions()?;
+    output.integer(outcome.reply.count as i64);
+    Ok(())
+}
+
+pub(crate) async fn kill(
+    session: &mut Session,
+    request: &Request<'_>,
+    output: &mut Output,
+) -> Result<(), Failure> {
+    let Outcome { reply: ClientsReply { count, .. }, has_killed_caller, missing, .. } =
+        run(session, request).await?;
+    // This client still gets its reply.
+    session.is_closing |= has_killed_caller;
+    match (request.len() == 3, missing.first()) {
+        (true, _) if count > 0 => ok(output),
+        (_, Some(cause)) => {
+            Err(Failure::new(format!("ERR {cause}, so its clients stay connected; clients killed: {count}")))
         }
-    }
-    match (is_old_form, chosen.len()) {
-        (true, 0) => Err(Failure::of("ERR No such client")),
-        (true, _) => ok(output),
-        (false, count) => {
-            output.count(count);
+        (true, None) => Err(Failure::of("ERR No such client")),
+        (false, None) => {
+            output.integer(count as i64);
             Ok(())
         }
     }
+}
+
+/// Runs the command of another member's client.
+pub(crate) fn answer_member(shared: &Shared, command: &[Bytes]) -> Option<ClientsReply> {
+    let requests = Requests::of(&command.iter().map(Bytes::as_ref).collect::<Vec<_>>());
+    Some(run_here(shared, None, &requests.iter().next()?).ok()?.reply)
+}
+
+async fn run(session: &Session, request: &Request<'_>) -> Result<Outcome, Failure> {
+    let mut outcome = run_here(&session.shared, Some(session.client.id), request)?;
+    let is_for_others = (session.is_proxied || outcome.id_count.is_some()) && !outcome.has_all_ids();
+    let Some(kv) = session.shared.gate.kv().ok().filter(|_| is_for_others) else { return Ok(outcome) };
+    let command = (0..request.len()).map(|at| request.share(at)).collect();
+    for reply in boxed(kv.members.ask_others(&ClientsRequest { command, invalidations: None })).await {
+        match reply {
+            Ok((_, reply)) => {
+                outcome.reply.count += reply.count;
+                outcome.reply.lines += &reply.lines;
+            }
+            Err(cause) => outcome.missing.push(cause),
+        }
+    }
+    if outcome.has_all_ids() {
+        outcome.missing.clear();
+    }
+    Ok(outcome)
+}
+
+/// `caller` is the id of the client that has sent the command, if it is connected to this node.
+fn run_here(shared: &Shared, caller: Option<u64>, request: &Request<'_>) -> Result<Outcome, Failure> {
+    if request.is(1, "UNBLOCK") {
+        return unblock_here(shared, request);
+    }
+    let usage = if request.is(1, "KILL") { Usage::Kill } else { Usage::List };
+    let filters = match usage {
+        Usage::Kill if request.len() == 3 => Filters::of_address(request.word(2)),
+        _ => Filters::read(shared, request, usage)?,
+    };
+    let mut outcome = Outcome { id_count: filters.id_count(), ..Outcome::default() };
+    for client in filters.select(shared, caller) {
+        outcome.reply.count += 1;
+        match usage {
+            Usage::List => outcome.reply.lines += &(client.describe() + "\n"),
+            Usage::Kill if Some(client.id) == caller => outcome.has_killed_caller = true,
+            Usage::Kill => client.watch.close(),
+        }
+    }
+    Ok(outcome)
+}
+
+fn unblock_here(shared: &Shared, request: &Request<'_>) -> Result<Outcome, Failure> {
+    let reason = match request.len() {
+        3 => Unblock::Timeout,
+        4 if request.is(3, "TIMEOUT") => Unblock::Timeout,
+        4 if request.is(3, "ERROR") => Unblock::Error,
+        4 => return Err(Failure::of("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR")),
+        _ => return Err(Failure::usage(request)),
+    };
+    let client = u64::try_from(request.integer(2)?).ok().and_then(|id| shared.clients.get(id));
+    // No other member has a client of this node.
+    let id_count = Some(usize::from(client.is_none()));
+    let waiting = client.and_then(|client| client.unblock.lock().take());
+    let count = u64::from(waiting.is_some_and(|waiting| waiting.send(reason).is_ok()));
+    Ok(Outcome { reply: ClientsReply { count, lines: String::new() }, id_count, ..Outcome::default() })
 }

@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use crate::commands::{Failure, Request, integer};
 use crate::model::Database;
-use crate::resp::session::{Client, DEFAULT_USER, Session};
+use crate::resp::session::{Client, DEFAULT_USER, Shared};
 
 /// The flags that Valkey knows. No connection has most of them here.
 const FLAGS: &[u8] = b"AbBcdeEiIMNOPrRStTuUx";
@@ -46,11 +46,7 @@ impl<'a> Filters<'a> {
         Filters { tests, skips_me: false }
     }
 
-    pub(super) fn read(
-        session: &Session,
-        request: &Request<'a>,
-        usage: Usage,
-    ) -> Result<Filters<'a>, Failure> {
+    pub(super) fn read(shared: &Shared, request: &Request<'a>, usage: Usage) -> Result<Filters<'a>, Failure> {
         let mut filters = Filters { tests: BTreeMap::new(), skips_me: usage == Usage::Kill };
         let mut at = 2;
         while at < request.len() {
@@ -82,18 +78,26 @@ impl<'a> Filters<'a> {
                     }
                     Test::Ids(ids.into_iter().collect())
                 }
-                _ => Test::read(session, name, &option, request.word(value))?,
+                _ => Test::read(shared, name, &option, request.word(value))?,
             };
             filters.tests.insert((name.to_owned(), is_negated), test);
         }
         Ok(filters)
     }
 
-    /// The connections of this node that pass, oldest first.
-    pub(super) fn select(&self, session: &Session) -> Vec<Arc<Client>> {
-        let mut clients = session.shared.clients.list();
+    /// The number of clients that it names by their ids, if it does.
+    pub(super) fn id_count(&self) -> Option<usize> {
+        match self.tests.get(&("ID".to_owned(), false))? {
+            Test::Ids(ids) => Some(ids.len()),
+            _ => None,
+        }
+    }
+
+    /// The connections of this node that pass, oldest first. `caller` is the id of the one that asks, if it is here.
+    pub(super) fn select(&self, shared: &Shared, caller: Option<u64>) -> Vec<Arc<Client>> {
+        let mut clients = shared.clients.list();
         clients.retain(|client| {
-            !(self.skips_me && client.id == session.client.id)
+            !(self.skips_me && Some(client.id) == caller)
                 && self.tests.iter().all(|((_, is_negated), test)| test.holds(client) != *is_negated)
         });
         clients
@@ -102,7 +106,7 @@ impl<'a> Filters<'a> {
 
 impl<'a> Test<'a> {
     /// Reads a filter with one value. `option` is its name with the `NOT-`, if it has one.
-    fn read(session: &Session, name: &str, option: &str, value: &'a [u8]) -> Result<Test<'a>, Failure> {
+    fn read(shared: &Shared, name: &str, option: &str, value: &'a [u8]) -> Result<Test<'a>, Failure> {
         let text = String::from_utf8_lossy(value);
         let unknown = |what: &str| {
             let filter = if option == name { "provided" } else { option };
@@ -115,7 +119,7 @@ impl<'a> Test<'a> {
                 "master" | "primary" | "replica" | "slave" => None,
                 _ => return Err(Failure::new(format!("ERR Unknown client type '{text}'"))),
             }),
-            "USER" if text == DEFAULT_USER || session.shared.gate.kv()?.has_user(&text) => {
+            "USER" if text == DEFAULT_USER || shared.gate.kv()?.has_user(&text) => {
                 Test::User(text.to_lowercase())
             }
             "USER" => return Err(Failure::new(format!("ERR No such user '{text}'"))),

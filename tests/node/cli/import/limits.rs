@@ -12,7 +12,7 @@ fn omissions_are_listed() {
     else {
         return;
     };
-    let (long_key, value) = ("k".repeat(4_097), "v".repeat(2_000));
+    let (long_key, value) = ("k".repeat(65_536), "v".repeat(2_000));
     servers.source.calls(&[
         &format!("MSET fits 1 {long_key} 1  1 value {value}"),
         &format!("RPUSH list a {value}"),
@@ -26,7 +26,7 @@ fn omissions_are_listed() {
     let report = servers.import("--json", 1);
     assert_eq!(counts(&report), [1, 0, 1]);
     for (key, expected) in [
-        (long_key.as_str(), "4097 bytes"),
+        (long_key.as_str(), "65536 bytes"),
         ("", "0 bytes"),
         ("value", "max_value_bytes"),
         ("list", "max_value_bytes"),

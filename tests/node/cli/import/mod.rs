@@ -8,6 +8,7 @@ mod files;
 mod follow;
 mod follower;
 mod limits;
+mod long_keys;
 mod long_values;
 mod order;
 mod outages;

@@ -1,0 +1,115 @@
+//! Commands that name a client reach it on any node.
+
+use std::collections::BTreeSet;
+
+use rustix::process::Signal;
+
+use crate::harness::cluster::{Cluster, id, leader_of, settled};
+use crate::harness::link::Link;
+use crate::harness::{Node, eventually};
+
+/// Three nodes, the leader first.
+fn start() -> (Cluster, Vec<Node>) {
+    let places =
+        Cluster::of(3, 3).with("resp.listen", "127.0.0.1:0").with("proxy_protocol.from", "127.0.0.1");
+    let mut nodes = places.start_all();
+    settled(&nodes[0], 3, 3);
+    let leader = leader_of(&nodes);
+    nodes.rotate_left(leader);
+    (places, nodes)
+}
+
+/// A reader on one node, whose invalidations go to a listener on another.
+fn redirect(reader: &mut Node, listener: &mut Node) -> (Link, Link) {
+    let (mut reader, mut listener) = (Link::to_node(reader), Link::to_node(listener));
+    let target = listener.number("CLIENT ID");
+    listener.call("SUBSCRIBE __redis__:invalidate");
+    reader.check(&[(&format!("CLIENT TRACKING ON REDIRECT {target}"), "OK")]);
+    assert_eq!(reader.number("CLIENT GETREDIR"), target);
+    (reader, listener)
+}
+
+#[test]
+fn ids_are_unique_across_nodes_and_restarts() {
+    let (places, mut nodes) = start();
+    let mut ids = Vec::new();
+    let mut connect = |node: &mut Node| ids.extend((0..5).map(|_| Link::to_node(node).number("CLIENT ID")));
+    nodes.iter_mut().for_each(&mut connect);
+    nodes.pop().unwrap().terminate();
+    connect(&mut places.start(places.place_of_missing(&nodes)));
+    assert_eq!(BTreeSet::from_iter(&ids).len(), 20);
+    assert!(ids.iter().all(|id| (1..1 << 53).contains(id)), "{ids:?}");
+}
+
+#[test]
+fn invalidations_reach_a_client_of_another_node() {
+    let (_places, mut nodes) = start();
+    let [leader, a, b] = &mut nodes[..] else { unreachable!() };
+    let (mut writer, (mut reader, mut listener)) = (Link::to_node(leader), redirect(a, b));
+    let long_key = "k".repeat(65_535);
+    for key in ["price", &long_key] {
+        reader.check(&[(&format!("GET {key}"), "nil")]);
+        writer.check(&[(&format!("SET {key} 1"), "OK")]);
+        assert!(listener.text() == format!("[message __redis__:invalidate [{key}]]"));
+    }
+    writer.check(&[("FLUSHALL", "OK")]);
+    assert_eq!(listener.text(), "[message __redis__:invalidate nil]");
+    reader.check(&[(
+        "CLIENT TRACKING ON REDIRECT 7",
+        "-ERR The client ID you want redirect to does not exist",
+    )]);
+
+    drop(listener);
+    eventually("the reader knows", || {
+        reader.call("CLIENT TRACKINGINFO").contains("broken_redirect").then_some(())
+    });
+}
+
+/// Goal: the application learns that it gets no more invalidations, on the connection that it has left.
+#[test]
+fn a_lost_node_closes_the_other_end_of_a_redirection() {
+    let (_places, mut nodes) = start();
+    let [_, kept, lost] = &mut nodes[..] else { unreachable!() };
+    let (mut reader, _listener) = redirect(kept, lost);
+    let (_reader, mut listener) = redirect(lost, kept);
+    let mut bystander = Link::to_node(kept);
+    lost.signal(Signal::STOP);
+    assert_eq!((reader.rest(), listener.rest()), (Vec::new(), Vec::new()));
+    bystander.check(&[("PING", "PONG")]);
+}
+
+#[test]
+fn a_client_of_another_node_is_listed_unblocked_and_killed() {
+    let (_places, mut nodes) = start();
+    let [_, a, b] = &mut nodes[..] else { unreachable!() };
+    let (mut admin, mut worker) = (Link::to_node(a), Link::to_node(b));
+    let worker_id = worker.number("CLIENT ID");
+    worker.check(&[("CLIENT SETNAME worker", "OK")]);
+    assert!(admin.call(&format!("CLIENT LIST ID {worker_id}")).contains(" name=worker "));
+    assert!(!admin.call("CLIENT LIST").contains(" name=worker "));
+
+    worker.begin(&["BLPOP jobs 0"]);
+    Link::to_node(b).wait_for_blocked(1);
+    admin.check(&[(&format!("CLIENT UNBLOCK {worker_id} ERROR"), "1")]);
+    assert!(worker.text().starts_with("-UNBLOCKED"));
+    admin.check(&[(&format!("CLIENT KILL ID {worker_id}"), "1")]);
+    assert_eq!(worker.rest(), b"");
+    admin.check(&[("CLIENT KILL ID 7", "0"), ("CLIENT UNBLOCK 7", "0")]);
+}
+
+#[test]
+fn the_proxy_shows_the_clients_of_all_nodes() {
+    let (_places, mut nodes) = start();
+    let mut workers = Vec::from_iter(nodes.iter_mut().map(Link::to_node));
+    workers.iter_mut().for_each(|worker| worker.check(&[("CLIENT SETNAME worker", "OK")]));
+    let mut admin = Link::through_proxy(nodes[1].redis_address());
+    assert_eq!(admin.call("CLIENT LIST").matches(" name=worker ").count(), 3);
+
+    let lost = nodes.pop().unwrap();
+    let error =
+        format!("-ERR node {} did not respond, so its clients stay connected; clients killed: 2", id(&lost));
+    lost.kill();
+    assert_eq!(admin.call("CLIENT LIST").matches(" name=worker ").count(), 2);
+    admin.check(&[("CLIENT KILL NAME worker", &error)]);
+    workers[..2].iter_mut().for_each(|worker| assert_eq!(worker.rest(), b""));
+}
