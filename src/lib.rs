@@ -35,6 +35,7 @@ pub mod resp;
 pub mod service;
 pub mod shutdown;
 mod sizing;
+mod snapshot;
 pub mod store;
 pub mod telemetry;
 mod text;

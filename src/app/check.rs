@@ -18,7 +18,7 @@ use crate::config::{Config, Loaded, read_users};
 use crate::disk::{Disk, Real};
 use crate::model::ShardId;
 use crate::net::ServerTls;
-use crate::raft::snapshot;
+use crate::snapshot;
 use crate::{raft, resp};
 
 /// The key of a setting, and the reason why it is rejected.

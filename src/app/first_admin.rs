@@ -8,8 +8,8 @@ use crate::boxed::spawn_blocking;
 use crate::config::{Config, Extras};
 use crate::disk::Real;
 use crate::model::UserName;
-use crate::raft::snapshot::AdminPassword;
 use crate::service::Kv;
+use crate::snapshot::AdminPassword;
 use crate::text;
 
 /// It is no setting, so that `config show` never prints it.

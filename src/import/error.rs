@@ -1,7 +1,7 @@
 //! Errors that end an import, and errors that concern one key.
 
 use crate::client::{ErrorKind, InvalidTls};
-use crate::raft::snapshot;
+use crate::snapshot;
 
 pub(crate) const CANNOT_FOLLOW: &str = "--follow needs one server: for a file or a Redis Cluster, stop the writers and run the import without --follow";
 

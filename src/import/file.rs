@@ -13,8 +13,8 @@ use super::server::store::Store;
 use super::server::{connect, sources};
 use crate::bucket::Location;
 use crate::disk::{Disk, Real};
-use crate::raft::snapshot;
 use crate::rdb::Origin;
+use crate::snapshot;
 
 pub(crate) fn from_file(options: &Options) -> Result<Report, Error> {
     let path = Path::new(&options.source);

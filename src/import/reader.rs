@@ -10,8 +10,8 @@ use super::options::{Meter, Progress, Unit};
 use super::server::order::{Turn, in_turns};
 use crate::disk::Disk;
 use crate::model::Key;
-use crate::raft::snapshot::{self, Content};
 use crate::rdb::{self, Head, Item, Visit};
+use crate::snapshot::{self, Content};
 use crate::store::Entry;
 
 /// The start of snapshots and of archives.

@@ -4,7 +4,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
-use super::snapshot;
+use crate::snapshot;
 use crate::text::shell_word;
 use crate::wal;
 

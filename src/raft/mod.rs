@@ -42,7 +42,6 @@ mod peer;
 mod proposal;
 mod propose;
 mod read;
-pub mod snapshot;
 mod status;
 mod time;
 mod types;
@@ -80,6 +79,14 @@ pub use crate::store::{Accounts, Rights};
 
 /// Bytes that an entry counts toward `max_bytes`, from the lengths of its key and value.
 pub use crate::store::cost as entry_bytes;
+
+/// Snapshots: the store in one file. These items write, verify, load and rewrite such files.
+pub mod snapshot {
+    pub use crate::snapshot::{
+        Built, Change, Deadlines, Error, Folder, Found, Loaded, Meta, Progress, Receiving, Rewrite, Sending,
+        Summary, build, level, verify,
+    };
+}
 
 #[cfg(test)]
 mod tests;

@@ -9,12 +9,12 @@ use futures_util::future::BoxFuture;
 use tokio::runtime::{Handle, RuntimeFlavor};
 use tokio::task::{block_in_place, yield_now};
 
-use super::snapshot::AdminPassword;
 use super::{Config, PeerConfig, SnapshotConfig};
 use crate::clock::Clock;
 use crate::disk::Disk;
 use crate::model::{Level, Policy, RegistryChange, Settings};
 use crate::sizing::{Configured, MAX_FEED_BYTES, MAX_KEEP_BYTES, Sizing};
+use crate::snapshot::AdminPassword;
 use crate::wal;
 
 /// Apply pauses after this many commands.

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::snapshot::Sending;
 use crate::disk::Space;
 use crate::model::{Eviction, Level, NodeId, Timestamp};
+use crate::snapshot::Sending;
 use crate::store::StateHash;
 use crate::telemetry::metrics::Distribution;
 use crate::wal;

@@ -13,7 +13,6 @@ use tempfile::TempDir;
 use tokio::time::Instant;
 
 use super::options::{Cooperative, Options};
-use super::snapshot::Folder;
 use crate::clock::{Clock, ManualClock, SystemClock};
 use crate::disk::{Disk, Faulty, Real};
 use crate::model::{
@@ -25,6 +24,7 @@ use crate::raft::log::{GroupLog, LogStore, PayloadReader};
 use crate::raft::node::Consistency;
 use crate::raft::proposal::{Batch, InFlight, ParcelKind, Pending, Proposal};
 use crate::raft::types::{Entry, GroupId, TypeConfig, from_wal, to_record, vote_from_wal};
+use crate::snapshot::Folder;
 use crate::store::Store;
 use crate::wal::{self, Admission, Urgency, Wal};
 

@@ -8,8 +8,8 @@ use super::folder::Folder;
 use super::record::{Fingerprint, file_name};
 use crate::disk::{File, SharedDisk, parent};
 use crate::model::ClockOffset;
-use crate::raft::snapshot::{Content, LiveContents};
 use crate::rdb::{Dialect, Writer};
+use crate::snapshot::{Content, LiveContents};
 
 /// The file is synced after this many bytes, so that no sync of the log waits behind a large one.
 const SYNC_BYTES: u64 = 8 << 20;

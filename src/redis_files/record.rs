@@ -11,8 +11,8 @@ use xxhash_rust::xxh3::Xxh3;
 
 use crate::disk::{self, Disk, SharedDisk};
 use crate::raft::REDIS_RECORD;
-use crate::raft::snapshot::DataVersion;
 use crate::rdb::Dialect;
+use crate::snapshot::DataVersion;
 use crate::store::Store;
 
 const FORMAT: u32 = 1;

@@ -19,9 +19,9 @@ use crate::clock::{Clock, Stopwatch, SystemClock};
 use crate::config::SavePoint;
 use crate::disk::parent;
 use crate::model::Timestamp;
-use crate::raft::snapshot::{DataVersion, LiveContents};
 use crate::raft::{Consistency, Node, Saves};
 use crate::service::RedisFile;
+use crate::snapshot::{DataVersion, LiveContents};
 
 /// Maximum wait for the proof that a member has every acknowledged write.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);

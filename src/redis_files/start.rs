@@ -19,9 +19,9 @@ use crate::clock::{Clock, SystemClock};
 use crate::commands::offline::Offline;
 use crate::config::StartFrom;
 use crate::model::{ClockOffset, Level, RegistryChange, SettingsChange, Timestamp};
-use crate::raft::snapshot::{DataVersion, LiveContents};
 use crate::raft::{Node, OpenError, REDIS_RECORD, Restore, Seed, StoppedNode, find_backup};
 use crate::service::RedisFile;
+use crate::snapshot::{DataVersion, LiveContents};
 use crate::store::Store;
 use crate::{import, rdb};
 

@@ -7,8 +7,8 @@ use super::folder::Folder;
 use super::record::{FileSet, Fingerprint, Record, State};
 use crate::disk::parent;
 use crate::model::{ClockOffset, Timestamp};
-use crate::raft::snapshot::DataVersion;
 use crate::service::RedisFile;
+use crate::snapshot::DataVersion;
 use crate::store::Store;
 
 /// The times of files lag behind the clock by a tick of the kernel.

@@ -12,16 +12,16 @@ pub(crate) const LAYERS: &[Layer] = &[
     ),
     (
         "cli",
-        "import bench client app bucket config http resp kubernetes net service raft rdb store wal history certificate sizing clock model text disk auth telemetry shutdown",
+        "import bench client app bucket config http resp kubernetes net service raft snapshot rdb store wal history certificate sizing clock model text disk auth telemetry shutdown",
     ),
     (
         "app",
-        "redis_files import config http bucket resp ui grpc kubernetes net service raft commands store wal history certificate sizing allocator clock model text disk auth telemetry shutdown boxed",
+        "redis_files import config http bucket resp ui grpc kubernetes net service raft snapshot commands store wal history certificate sizing allocator clock model text disk auth telemetry shutdown boxed",
     ),
     // The dump and the append-only files of `redis-server`.
-    ("redis_files", "import config service raft commands rdb store wal clock model disk boxed"),
+    ("redis_files", "import config service raft snapshot commands rdb store wal clock model disk boxed"),
     // Tools that talk to servers. They take options and return reports: only `cli` prints.
-    ("import", "client raft bucket commands rdb store clock model disk"),
+    ("import", "client raft snapshot bucket commands rdb store clock model disk"),
     ("bench", "client raft clock text disk auth boxed"),
     ("client", "certificate disk"),
     (
@@ -37,11 +37,16 @@ pub(crate) const LAYERS: &[Layer] = &[
     ("kubernetes", "service http_client model text disk"),
     // Connections, whatever they speak: neither a protocol nor an operation.
     ("net", "certificate clock model disk telemetry shutdown boxed"),
-    ("service", "raft bucket commands rdb history sizing clock model text auth telemetry shutdown boxed"),
+    (
+        "service",
+        "raft snapshot bucket commands rdb history sizing clock model text auth telemetry shutdown boxed",
+    ),
     (
         "raft",
-        "commands bucket store wal certificate sizing allocator clock model text disk telemetry shutdown boxed",
+        "snapshot commands bucket store wal certificate sizing allocator clock model text disk telemetry shutdown boxed",
     ),
+    // The store in one file.
+    ("snapshot", "bucket store wal sizing clock model disk"),
     // The Redis commands, as functions of a view of the keys.
     ("commands", "rdb store model"),
     // The file and payload format of Redis.
@@ -99,7 +104,7 @@ pub(crate) const HOMES: &[Home] = &[
     Home { name: "config", places: &["config/"] },
     Home { name: "cookie", places: &["http/"] },
     Home { name: "crc", places: &["rdb/"] },
-    Home { name: "crc32c", places: &["wal/", "raft/"] },
+    Home { name: "crc32c", places: &["wal/", "raft/", "snapshot/"] },
     Home { name: "flate2", places: &["import/", "telemetry/"] },
     Home { name: "futures_util", places: ANYWHERE },
     Home {
@@ -123,7 +128,7 @@ pub(crate) const HOMES: &[Home] = &[
     Home { name: "hyper_util", places: &["http/", "http_client.rs", "raft/peer/"] },
     Home { name: "indicatif", places: &["cli/"] },
     Home { name: "ipnet", places: &["http/", "net/"] },
-    Home { name: "lz4_flex", places: &["raft/"] },
+    Home { name: "lz4_flex", places: &["snapshot/"] },
     Home { name: "mimalloc", places: &[] },
     Home { name: "mlua", places: &["commands/lua/"] },
     Home { name: "mlua_sys", places: &["commands/lua/"] },
@@ -152,7 +157,18 @@ pub(crate) const HOMES: &[Home] = &[
     Home { name: "rustls_native_certs", places: &["client/"] },
     Home {
         name: "serde",
-        places: &["bucket/", "cli/", "config/", "history/", "http/", "raft/", "rdb/", "redis_files/", "ui/"],
+        places: &[
+            "bucket/",
+            "cli/",
+            "config/",
+            "history/",
+            "http/",
+            "raft/",
+            "rdb/",
+            "redis_files/",
+            "snapshot/",
+            "ui/",
+        ],
     },
     Home {
         name: "serde_json",
@@ -165,6 +181,7 @@ pub(crate) const HOMES: &[Home] = &[
             "kubernetes/",
             "raft/",
             "redis_files/",
+            "snapshot/",
             "ui/",
         ],
     },
@@ -196,7 +213,7 @@ pub(crate) const HOMES: &[Home] = &[
     Home { name: "x509_cert", places: &["certificate.rs"] },
     Home {
         name: "xxhash_rust",
-        places: &["commands/data/string/", "store/", "raft/", "redis_files/", "wal/"],
+        places: &["commands/data/string/", "store/", "raft/", "redis_files/", "snapshot/", "wal/"],
     },
 ];
 

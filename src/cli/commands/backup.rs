@@ -27,7 +27,8 @@ use crate::cli::terminal::{input, output};
 use crate::clock::{Clock, SystemClock};
 use crate::disk::{Disk, File, Real, TEMPORARY};
 use crate::model::ShardId;
-use crate::raft::{self, Moment, snapshot};
+use crate::raft::{self, Moment};
+use crate::snapshot;
 use crate::text::shell_word;
 
 /// Length of a piece on its way from the server to the file.

@@ -14,7 +14,7 @@ use crate::cli::exit::{Exit, Failure};
 use crate::cli::terminal::figures::{Unit, shown};
 use crate::cli::terminal::output::{self, Table};
 use crate::clock::{Clock, SystemClock};
-use crate::raft::snapshot;
+use crate::snapshot;
 
 pub(crate) fn backup(backup: &Backup) -> Result<Exit, Failure> {
     match location(&backup.file)? {

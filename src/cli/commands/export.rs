@@ -17,8 +17,8 @@ use crate::cli::terminal::output;
 use crate::cli::terminal::progress::Progress;
 use crate::disk::{Real, create_shared};
 use crate::model::{ClockOffset, HashSlot};
-use crate::raft::snapshot::{Content, read_contents, verify_backup};
 use crate::rdb::{Dialect, Writer};
+use crate::snapshot::{Content, read_contents, verify_backup};
 use crate::store::Collection;
 
 const NO_FUNCTIONS: &str = "there are functions, which Redis has from 7.0 on: use --for redis-7.0";

@@ -10,7 +10,7 @@ use crate::cli::arguments::root::{Files, Snapshot, SnapshotAction, Wal, WalActio
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::terminal::{input, output};
 use crate::disk::{Disk, Real};
-use crate::raft::snapshot;
+use crate::snapshot;
 use crate::wal;
 
 /// Lines that are collected before they are printed.

@@ -12,7 +12,8 @@ use crate::cli::terminal::progress::Progress;
 use crate::config::spare_memory_bytes;
 use crate::disk::{Disk, Real, TEMPORARY};
 use crate::model::Timestamp;
-use crate::raft::{Moment, Past, PastError, Rebuilt, snapshot};
+use crate::raft::{Moment, Past, PastError, Rebuilt};
+use crate::snapshot;
 
 const MORE_MEMORY: &str = "run the command in a container of its own that mounts the data directory";
 

@@ -13,7 +13,7 @@ use std::path::{Path, PathBuf};
 use crate::bucket::Name;
 use crate::disk::{Disk, TEMPORARY};
 use crate::model::Timestamp;
-use crate::raft::snapshot;
+use crate::snapshot;
 
 const LAST_PART: &str = ".backup";
 

@@ -10,8 +10,8 @@ use parking_lot::Mutex;
 use crate::model::Timestamp;
 use crate::raft::UndoWindow;
 use crate::raft::log::GroupLog;
-use crate::raft::snapshot::{Error, Folder};
 use crate::sizing::Sizing;
+use crate::snapshot::{Error, Folder};
 
 /// The newest snapshot, and one that replaces it if it is damaged.
 const NEWEST: usize = 2;

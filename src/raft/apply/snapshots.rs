@@ -17,12 +17,12 @@ use super::retention::{Base, Retention};
 use super::take_error::TakeError;
 use crate::boxed::spawn_blocking;
 use crate::clock::{Clock, Stopwatch, SystemClock};
-use crate::raft::snapshot::{self, Folder, Found, LiveContents, Meta, Progress, Receiving, Sending};
 use crate::raft::status::Saves;
 use crate::raft::types::{
     LogId, SnapshotMeta, TypeConfig, decode_membership, encode_membership, from_wal, to_wal,
 };
 use crate::sizing::MAX_SIDE_BUFFER_BYTES;
+use crate::snapshot::{self, Folder, Found, LiveContents, Meta, Progress, Receiving, Sending};
 use crate::store::Globals;
 use crate::telemetry::metrics::{Distribution, Histogram};
 

@@ -1,7 +1,8 @@
 //! [`TakeError`], and the error that an operator gets for it.
 
 use crate::disk::is_full;
-use crate::raft::{AdminError, snapshot};
+use crate::raft::AdminError;
+use crate::snapshot;
 
 /// Why no snapshot was taken.
 #[derive(Debug, thiserror::Error)]

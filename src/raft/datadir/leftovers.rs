@@ -22,8 +22,8 @@ use super::identity::{Directory, FORMAT, GROUP, RUNNING, hex, random_id};
 use super::time_note::TIME;
 use crate::disk::TEMPORARY;
 use crate::raft::OpenError;
-use crate::raft::snapshot::{self, Folder, Meta};
 use crate::raft::types::StoredMembership;
+use crate::snapshot::{self, Folder, Meta};
 use crate::wal::{self, Closed, GroupState, Identity, Survey};
 
 const STOPPED: &str = "stopped.json";

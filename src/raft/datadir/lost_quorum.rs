@@ -21,8 +21,8 @@ use super::restore::{Created, Restored, Source, create};
 use crate::clock::Clock;
 use crate::disk::Disk;
 use crate::raft::member::hex;
-use crate::raft::snapshot::{self, Folder};
 use crate::raft::{Lifetimes, OpenError, Restore};
+use crate::snapshot::{self, Folder};
 use crate::wal::{self, Identity};
 
 /// Prefix of the directory for the old files.

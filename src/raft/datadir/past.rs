@@ -19,9 +19,9 @@ use crate::model::codec::{self, DecodeError};
 use crate::model::{Command, Database, Mutation, Timestamp};
 use crate::raft::OpenError;
 use crate::raft::log::GroupLog;
-use crate::raft::snapshot::{Folder, Found};
 use crate::raft::types::from_record;
 use crate::sizing::resident_store_bytes;
+use crate::snapshot::{Folder, Found};
 use crate::store::Store;
 use crate::wal::{self, Entry, Frozen, Identity};
 

@@ -11,9 +11,9 @@ use crate::disk::{Disk, Lock};
 use crate::raft::apply::Applied;
 use crate::raft::log::GroupLog;
 use crate::raft::peer::{Secret, Tls};
-use crate::raft::snapshot::{self, Folder, Found, Loaded};
 use crate::raft::types::{decode_membership, from_wal};
 use crate::raft::{OpenError, Options, PeerConfig, Restore};
+use crate::snapshot::{self, Folder, Found, Loaded};
 use crate::store::Store;
 use crate::wal::{self, Survey, Wal};
 

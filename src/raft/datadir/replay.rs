@@ -12,8 +12,8 @@ use super::identity::{Directory, GROUP};
 use crate::model::codec::{self, Assembly, DecodeError, Stage};
 use crate::model::{Command, Database, LogEntry, Mutation, Reason, Round, Timestamp};
 use crate::raft::OpenError;
-use crate::raft::snapshot::{self, DataVersion, Folder, Loaded, Progress};
 use crate::raft::types::{StoredMembership, decode_membership, encode_membership, from_record, from_wal};
+use crate::snapshot::{self, DataVersion, Folder, Loaded, Progress};
 use crate::store::{Effects, Prebuilt, Store};
 use crate::wal::{self, Frozen, Identity, Survey};
 

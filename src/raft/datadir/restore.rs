@@ -29,9 +29,9 @@ use crate::disk::Disk;
 use crate::model::{Level, ShardId};
 use crate::raft::log::GroupLog;
 use crate::raft::member::{Member, random_id};
-use crate::raft::snapshot::{self, AdminPassword, Change, Deadlines, Folder, Rewrite};
 use crate::raft::types::encode_membership;
 use crate::raft::{Lifetimes, OpenError, Restore};
+use crate::snapshot::{self, AdminPassword, Change, Deadlines, Folder, Rewrite};
 use crate::wal::{self, Durability, Identity, LogId, Vote, Wal};
 
 /// A restore adds this number to the revision and to every version.

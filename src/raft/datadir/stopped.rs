@@ -19,8 +19,8 @@ use super::time_note::noted;
 use crate::disk::{Disk, Lock};
 use crate::model::Timestamp;
 use crate::raft::member::{hex, random_id};
-use crate::raft::snapshot::{DataVersion, Folder};
 use crate::raft::{Lifetimes, OpenError, Restore};
+use crate::snapshot::{DataVersion, Folder};
 use crate::store::Store;
 use crate::wal;
 

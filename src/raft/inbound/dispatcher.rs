@@ -474,7 +474,7 @@ pub(super) fn note(barrier: &ReadBarrier, append: &message::Append) {
 
 /// Runs `work`, which waits for a disk, on a thread for blocking work.
 async fn blocking<T: Send + 'static>(
-    work: impl FnOnce() -> Result<T, crate::raft::snapshot::Error> + Send + 'static,
+    work: impl FnOnce() -> Result<T, crate::snapshot::Error> + Send + 'static,
 ) -> Result<T, String> {
     let done = spawn_blocking(work).await;
     done.map_err(|panic| panic.to_string())?.map_err(|error| error.to_string())

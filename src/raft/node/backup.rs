@@ -8,8 +8,8 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use crate::clock::Clock;
 use crate::model::{ShardState, Timestamp};
-use crate::raft::snapshot::{Error, Sending};
 use crate::raft::status::Taken;
+use crate::snapshot::{Error, Sending};
 
 /// How many clients may download a backup at a time. Each download keeps its file on disk until it ends.
 pub(super) const MAX_CONCURRENT_BACKUPS: usize = 2;

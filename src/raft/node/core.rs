@@ -17,11 +17,11 @@ use crate::raft::member::Member;
 use crate::raft::outbound::{NetworkFactory, Roster};
 use crate::raft::peer::{Guard, LocalIdentity};
 use crate::raft::proposal::Pending;
-use crate::raft::snapshot::Folder;
 use crate::raft::time::ClusterTime;
 use crate::raft::types::RoleChanges;
 use crate::raft::{Extras, Failure, OpenError, Options, config};
 use crate::sizing::Load;
+use crate::snapshot::Folder;
 
 /// A running raft core.
 pub(super) struct Core {

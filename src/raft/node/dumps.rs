@@ -7,8 +7,8 @@ use tokio::time::{Duration, Instant, sleep};
 
 use super::handle::Node;
 use crate::model::ClockOffset;
-use crate::raft::snapshot::{DataVersion, LiveContents};
 use crate::sizing::snapshot_space_bytes;
+use crate::snapshot::{DataVersion, LiveContents};
 
 /// Maximum wait of the last dump for entries in flight. A later one only keeps the next start from loading changed files.
 const IN_FLIGHT_TIMEOUT: Duration = Duration::from_secs(5);

@@ -19,8 +19,8 @@ use crate::boxed::{boxed, spawn_blocking};
 use crate::raft::apply::Raft;
 use crate::raft::datadir::Recovery;
 use crate::raft::log::GroupLog;
-use crate::raft::snapshot::Folder;
 use crate::raft::{Extras, Failure, OpenError, Options, WriteError};
+use crate::snapshot::Folder;
 
 /// How often a start checks whether its node leads.
 const ELECTED_INTERVAL: Duration = Duration::from_millis(10);

@@ -9,8 +9,8 @@ use super::convert;
 use super::network::PeerNetwork;
 use crate::boxed::spawn_blocking;
 use crate::raft::peer::{CallError, message};
-use crate::raft::snapshot::Sending;
 use crate::raft::types::Vote;
+use crate::snapshot::Sending;
 
 /// Bytes of a snapshot in one message.
 const CHUNK_BYTES: usize = 1 << 20;

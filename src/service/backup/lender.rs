@@ -11,8 +11,9 @@ use tokio::time::{Instant, timeout};
 use crate::boxed::{boxed, spawn_blocking};
 use crate::model::codec::encode_shard_state;
 use crate::raft::message::{BackupRequest, BackupStep, HeldBackup, TakenMessage};
-use crate::raft::{self, AdminError, Consistency, Node, snapshot};
+use crate::raft::{self, AdminError, Consistency, Node};
 use crate::service::error::{Error, administration};
+use crate::snapshot;
 
 /// A snapshot is closed if no request for it arrives in this time.
 pub(super) const IDLE_TIMEOUT: Duration = Duration::from_secs(30);

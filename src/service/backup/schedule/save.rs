@@ -17,9 +17,9 @@ use crate::boxed::try_join_all;
 use crate::bucket::{Folder, Name, Saved, Upload};
 use crate::model::{BackupLine, Level, Operation, Phase, RegistryChange};
 use crate::raft::message::StatusRequest;
-use crate::raft::snapshot;
 use crate::service::backup::whole::Backups;
 use crate::service::error::Error;
+use crate::snapshot;
 
 /// The limit for a request to the cluster.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(5);

@@ -1,7 +1,7 @@
 //! [`Numbering`]: new slots and recencies for the records of several shards in one store.
 
 use crate::model::{Database, Recency, Slot};
-use crate::raft::snapshot::block::Kind;
+use crate::snapshot::block::Kind;
 use crate::store::{Globals, RecordRef};
 
 /// Gives the same records the same numbers if they come in the same order.
@@ -9,11 +9,11 @@ use crate::store::{Globals, RecordRef};
 /// Slots follow each other in each database. Recencies take turns among the shards, from the newest one backwards. So
 /// they are unique, and the keys of a shard keep their order of eviction.
 #[derive(Clone, Debug)]
-pub(in crate::raft::snapshot) struct Numbering {
+pub(in crate::snapshot) struct Numbering {
     /// The last recency of each shard.
     recencies: Vec<u64>,
     /// The last recency of the merged store.
-    pub(in crate::raft::snapshot) recency: u64,
+    pub(in crate::snapshot) recency: u64,
     /// The number of slots in use in each database.
     used: [u32; Database::COUNT],
     /// The shard's place, the old slot and the new slot of the last part of a collection.
@@ -21,19 +21,14 @@ pub(in crate::raft::snapshot) struct Numbering {
 }
 
 impl Numbering {
-    pub(in crate::raft::snapshot) fn new(shards: &[Globals]) -> Numbering {
+    pub(in crate::snapshot) fn new(shards: &[Globals]) -> Numbering {
         let recencies: Vec<_> = shards.iter().map(|globals| globals.recency).collect();
         let recency = recencies.iter().max().map_or(0, |last| last.saturating_mul(shards.len() as u64));
         Numbering { recencies, recency, used: [0; Database::COUNT], collection: None }
     }
 
     /// Renumbers a record from a block of this kind. `place` is that of its shard among all.
-    pub(in crate::raft::snapshot) fn renumber(
-        &mut self,
-        place: usize,
-        kind: Kind,
-        record: &mut RecordRef<'_>,
-    ) {
+    pub(in crate::snapshot) fn renumber(&mut self, place: usize, kind: Kind, record: &mut RecordRef<'_>) {
         let age = self.recencies[place].saturating_sub(record.recency.position());
         let age = age.saturating_mul(self.recencies.len() as u64).saturating_add(place as u64);
         record.recency = Recency::new(

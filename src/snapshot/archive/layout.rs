@@ -25,9 +25,9 @@ use super::partition::is_partition;
 use crate::bucket;
 use crate::disk::{Disk, File};
 use crate::model::{ShardId, ShardState};
-use crate::raft::snapshot::error::Error;
-use crate::raft::snapshot::reader::Reader;
-use crate::raft::snapshot::wire::Cursor;
+use crate::snapshot::error::Error;
+use crate::snapshot::reader::Reader;
+use crate::snapshot::wire::Cursor;
 
 const MAGIC: [u8; 8] = *b"\x89KVSHRD\n";
 const FORMAT: u16 = 1;
@@ -46,19 +46,19 @@ pub(crate) struct Listing {
 
 /// The place of one snapshot in a file.
 #[derive(Clone, Debug)]
-pub(in crate::raft::snapshot) struct Section {
-    pub(in crate::raft::snapshot) range: Range<u64>,
+pub(in crate::snapshot) struct Section {
+    pub(in crate::snapshot) range: Range<u64>,
     /// `None` if the file is a plain snapshot.
     listing: Option<Listing>,
 }
 
 /// A backup whose header is verified. A plain snapshot counts as an archive of one section.
 #[derive(Debug)]
-pub(in crate::raft::snapshot) struct Archive {
+pub(in crate::snapshot) struct Archive {
     file: Arc<dyn File>,
     path: PathBuf,
     /// Never empty. Shard 0 comes first.
-    pub(in crate::raft::snapshot) sections: Vec<Section>,
+    pub(in crate::snapshot) sections: Vec<Section>,
 }
 
 /// The bytes in front of these snapshots.
@@ -77,13 +77,13 @@ pub(crate) fn archive_header(listings: &[Listing]) -> Vec<u8> {
 
 impl Archive {
     /// `path` may be a URL.
-    pub(in crate::raft::snapshot) fn open(disk: &dyn Disk, path: &Path) -> Result<Archive, Error> {
+    pub(in crate::snapshot) fn open(disk: &dyn Disk, path: &Path) -> Result<Archive, Error> {
         let file = bucket::open_read(disk, path).map_err(Error::io("opening", path))?;
         Archive::of_file(file, path)
     }
 
     /// `path` names the file in errors.
-    pub(in crate::raft::snapshot) fn of_file(file: Arc<dyn File>, path: &Path) -> Result<Archive, Error> {
+    pub(in crate::snapshot) fn of_file(file: Arc<dyn File>, path: &Path) -> Result<Archive, Error> {
         let length = file.len().map_err(Error::io("reading", path))?;
         let mut archive = Archive { file, path: path.to_owned(), sections: Vec::new() };
         archive.sections = match length >= MAGIC.len() as u64 && archive.read(0, MAGIC.len())? == MAGIC {
@@ -94,12 +94,12 @@ impl Archive {
     }
 
     /// Whether the file is a snapshot and no archive.
-    pub(in crate::raft::snapshot) fn is_plain(&self) -> bool {
+    pub(in crate::snapshot) fn is_plain(&self) -> bool {
         self.sections[0].listing.is_none()
     }
 
     /// Opens the snapshot in a section.
-    pub(in crate::raft::snapshot) fn reader(&self, section: &Section) -> Result<Reader, Error> {
+    pub(in crate::snapshot) fn reader(&self, section: &Section) -> Result<Reader, Error> {
         let reader = Reader::within(Arc::clone(&self.file), &self.path, section.range.clone())?;
         let meta = &reader.header().meta;
         match section.listing {
@@ -111,7 +111,7 @@ impl Archive {
     }
 
     /// The state as a shard in a section. Only a plain snapshot may have none.
-    pub(in crate::raft::snapshot) fn state(&self, section: &Section) -> Result<Option<ShardState>, Error> {
+    pub(in crate::snapshot) fn state(&self, section: &Section) -> Result<Option<ShardState>, Error> {
         let mut reader = self.reader(section)?;
         let state = reader.find_shard_state()?;
         match section.listing {
@@ -123,7 +123,7 @@ impl Archive {
     }
 
     /// The states in all sections. Checks that those of an archive share all hash slots among them.
-    pub(in crate::raft::snapshot) fn states(&self) -> Result<Vec<Option<ShardState>>, Error> {
+    pub(in crate::snapshot) fn states(&self) -> Result<Vec<Option<ShardState>>, Error> {
         let states =
             self.sections.iter().map(|section| self.state(section)).collect::<Result<Vec<_>, _>>()?;
         if self.is_plain() || is_partition(&states.iter().flatten().collect::<Vec<_>>()) {
@@ -133,7 +133,7 @@ impl Archive {
     }
 
     /// The section of a shard. A cluster without shards is shard 0.
-    pub(in crate::raft::snapshot) fn section(&self, shard: ShardId) -> Result<&Section, Error> {
+    pub(in crate::snapshot) fn section(&self, shard: ShardId) -> Result<&Section, Error> {
         let mut ids = Vec::new();
         for section in &self.sections {
             let id = match section.listing {

@@ -34,8 +34,8 @@
 //!   moment.
 //! * Reading needs memory for the largest possible record, whatever a file claims.
 //!
-//! This module does not decide when to take a snapshot or what to purge (`node::compaction` does), does not
-//! send one to another node (`outbound` does), and does not log.
+//! This module does not decide when to take a snapshot or what to purge (`raft::node::compaction` does), does not
+//! send one to another node (`raft::outbound` does), and does not log.
 
 mod account;
 mod archive;
