@@ -448,7 +448,11 @@ impl MemberHandles {
                 (Arc::clone(&self.barrier), trace.map(|request| Stages::of(request, "queue")));
             results.push(async move {
                 let options = WriteOptions { tag, ..WriteOptions::until(deadline) };
-                reply_frames(place as u32, barrier.evaluate(batch, &options, stages).await)
+                let replies = match barrier.leader.batcher.evaluate(batch, &options, stages).await {
+                    Ok(evaluated) => barrier.confirm_round(evaluated, deadline).await,
+                    Err(error) => Err(error),
+                };
+                reply_frames(place as u32, replies)
             });
         }
         Ok(results.flat_map(stream::iter).boxed())

@@ -66,7 +66,9 @@ impl Node {
                 let options = &WriteOptions { tag, ..*options };
                 match route {
                     Route::Here(_) => {
-                        self.group.barrier.evaluate(batch, options, Stages::begin("queue")).await
+                        let batcher = &self.group.leader.batcher;
+                        let evaluated = batcher.evaluate(batch, options, Stages::begin("queue")).await?;
+                        self.group.barrier.confirm_round(evaluated, options.deadline).await
                     }
                     Route::There(_, handle) if batch.size() > MAX_ROUND_BYTES => {
                         boxed(forward_long(*handle, batch, self.level(), options)).await

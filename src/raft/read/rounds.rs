@@ -1,26 +1,26 @@
-//! Confirms the replies of a round that had no log entry.
+//! Confirms a round that has changed nothing. Its replies are reads, so they need a barrier.
 
 use std::sync::Arc;
 
+use tokio::time::Instant;
+
 use super::read_index::ReadBarrier;
-use crate::commands::{Batch, Replies};
+use crate::commands::Replies;
 use crate::raft::WriteError;
-use crate::raft::proposal::{Evaluated, WriteOptions};
-use crate::telemetry::trace::Stages;
+use crate::raft::proposal::Evaluated;
 
 impl ReadBarrier {
-    /// Runs a batch in a round of this node.
-    pub(crate) async fn evaluate(
+    /// Returns the replies of a batch once they hold. Those of a round with an entry hold at once.
+    pub(crate) async fn confirm_round(
         self: &Arc<Self>,
-        batch: Arc<Batch>,
-        options: &WriteOptions<'_>,
-        stages: Option<Box<Stages>>,
+        evaluated: Evaluated,
+        deadline: Instant,
     ) -> Result<Replies, WriteError> {
-        let batcher = &self.leader.batcher;
-        let Evaluated { replies, unconfirmed_term } = batcher.evaluate(batch, options, stages).await?;
+        let Evaluated { replies, unconfirmed_term } = evaluated;
         let Some(term) = unconfirmed_term else { return Ok(replies) };
+        let batcher = &self.leader.batcher;
         // A barrier that ends in the same term shows that no other leader had written before the round.
-        let is_confirmed = self.wait(false, options.deadline).await.is_ok() && batcher.term() == Some(term);
+        let is_confirmed = self.wait(false, deadline).await.is_ok() && batcher.term() == Some(term);
         if is_confirmed { Ok(replies) } else { Err(WriteError::NoLeader) }
     }
 }

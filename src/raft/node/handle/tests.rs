@@ -202,7 +202,9 @@ async fn a_busy_front_end_delays_no_write_of_another_member() {
 async fn a_busy_front_end_delays_no_round_of_another_member() {
     let batch = Arc::new(crate::commands::Batch::new(&[], Default::default()));
     passes_a_busy_front_end(async |node, deadline| {
-        node.group.barrier.evaluate(Arc::clone(&batch), &WriteOptions::until(deadline), None).await
+        let options = WriteOptions::until(deadline);
+        let evaluated = node.group.leader.batcher.evaluate(Arc::clone(&batch), &options, None).await?;
+        node.group.barrier.confirm_round(evaluated, deadline).await
     })
     .await;
 }
