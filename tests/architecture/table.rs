@@ -117,7 +117,7 @@ pub(crate) const HOMES: &[Home] = &[
         name: "http_body_util",
         places: &["bucket/", "grpc/", "http/", "http_client.rs", "kubernetes/", "telemetry/"],
     },
-    Home { name: "httparse", places: &["bench/", "cli/"] },
+    Home { name: "httparse", places: &["bench/"] },
     Home { name: "httpdate", places: &["telemetry/"] },
     Home { name: "humantime", places: &["bucket/", "cli/", "redis_files/"] },
     Home {

@@ -6,8 +6,10 @@ use std::path::Path;
 use std::time::Duration;
 
 use serde_json::Value;
+use ureq::config::ConfigBuilder;
 use ureq::http::{Request, Response};
-use ureq::{Body, BodyReader};
+use ureq::typestate::AgentScope;
+use ureq::{Agent, Body, BodyReader};
 
 use super::exchange::{Answer, Call};
 use super::{local, tokens};
@@ -58,7 +60,7 @@ pub(super) fn answer(url: &str, call: &Call<'_>, mut response: Response<Body>) -
     let cookie = cookie.and_then(|cookie| cookie.split(';').next()).map(str::to_owned);
     let body = response.body_mut().with_config().limit(MAX_ANSWER_BYTES).read_to_vec();
     let body = body.map_err(|error| unreachable(url, call, error))?;
-    if local::length(&response).is_some_and(|length| length != body.len() as u64) {
+    if content_length(&response).is_some_and(|length| length != body.len() as u64) {
         return Err(unreachable(url, call, io::Error::from(io::ErrorKind::UnexpectedEof).into()));
     }
     Ok(Answer { status, body, cookie })
@@ -71,7 +73,7 @@ pub(crate) fn stream<'a>(server: &'a Server, call: &'a Call<'a>) -> Result<Strea
         answer(&url, call, response)?.success()?;
         return Err(Failure::new(Exit::Refused, "the response has no body"));
     }
-    let length = local::length(&response).ok_or_else(|| {
+    let length = content_length(&response).ok_or_else(|| {
         Failure::new(Exit::Refused, "the response has no Content-Length: is this a Kvorum server?")
     })?;
     let cluster = response.headers().get("Kvorum-Cluster").and_then(|id| Some(id.to_str().ok()?.to_owned()));
@@ -142,10 +144,14 @@ fn send_to_socket(
     call: &Call<'_>,
     timeout: Duration,
 ) -> Result<(String, Response<Body>), Failure> {
-    let (name, stream) = local::connect(directory)?;
-    let response =
-        local::send(stream, call, timeout).map_err(|error| unreachable(&name, call, error.into()))?;
+    let agent = local::agent(config().build(), directory, call, timeout)?;
+    let name = local::socket_name(directory);
+    let response = run(&agent, &name, "http://localhost", None, call)?;
     Ok((name, response))
+}
+
+fn content_length(response: &Response<Body>) -> Option<u64> {
+    response.headers().get("Content-Length")?.to_str().ok()?.parse().ok()
 }
 
 /// Whether a Kvorum server says that it cannot serve at the moment and has done nothing. A proxy may answer with the
@@ -163,18 +169,29 @@ fn send_to(
     token: Option<String>,
     call: &Call<'_>,
 ) -> Result<Response<Body>, Failure> {
-    let mut config = ureq::Agent::config_builder()
-        .http_status_as_error(false)
-        .proxy(None)
-        .max_redirects(0)
+    let mut config = config()
         .timeout_connect(Some(CONNECT))
         .timeout_recv_response(if call.patient { None } else { Some(ANSWER) })
-        .timeout_per_read(call.read_timeout)
-        .user_agent(concat!("kvorum/", env!("CARGO_PKG_VERSION")));
+        .timeout_per_read(call.read_timeout);
     if base.starts_with("https://") {
         config = config.tls_config(tls.for_requests()?);
     }
-    let agent = config.build().new_agent();
+    run(&config.build().new_agent(), url, base, token, call)
+}
+
+fn config() -> ConfigBuilder<AgentScope> {
+    let user_agent = concat!("kvorum/", env!("CARGO_PKG_VERSION"));
+    Agent::config_builder().http_status_as_error(false).proxy(None).max_redirects(0).user_agent(user_agent)
+}
+
+/// Errors name the server as `url`.
+fn run(
+    agent: &Agent,
+    url: &str,
+    base: &str,
+    token: Option<String>,
+    call: &Call<'_>,
+) -> Result<Response<Body>, Failure> {
     let mut request = Request::builder().method(call.method).uri(format!("{base}{}", call.target()));
     for (name, value) in call.headers.iter().filter(|(_, value)| !value.is_empty()) {
         request = request.header(*name, value);

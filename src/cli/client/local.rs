@@ -1,79 +1,112 @@
-//! A client of the socket in a data directory.
-//!
-//! Each request has a connection of its own and uses HTTP/1.0, so that no response is chunked.
+//! Connects the HTTP client to the socket in a data directory.
 
-use std::io::{self, BufRead, BufReader, ErrorKind, Write};
+use std::io::{ErrorKind, Read, Write};
+use std::net::{Ipv4Addr, SocketAddr};
 use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::time::Duration;
 
-use httparse::EMPTY_HEADER;
-use ureq::Body;
-use ureq::http::Response;
+use ureq::config::Config;
+use ureq::http::Uri;
+use ureq::unversioned::resolver::{ResolvedSocketAddrs, Resolver};
+use ureq::unversioned::transport::{
+    Buffers, ConnectionDetails, Connector, LazyBuffers, NextTimeout, Transport,
+};
+use ureq::{Agent, Error};
 
 use super::exchange::Call;
 use crate::cli::exit::{Exit, Failure};
 use crate::disk::connect_at;
 use crate::raft::ADMIN_SOCKET;
 
-/// Maximum length of the head of a response.
-const MAX_HEAD_BYTES: u64 = 64 << 10;
-
-/// Most headers of an answer.
-const MAX_HEADERS: usize = 32;
-
 /// Whether a node listens to the socket in `directory`.
 pub(crate) fn is_there(directory: &Path) -> bool {
-    connect(directory).is_ok()
+    connect_at(directory, ADMIN_SOCKET).is_ok()
 }
 
-/// Connects to the node that runs in `directory`. Returns the name of the socket too.
-pub(super) fn connect(directory: &Path) -> Result<(String, UnixStream), Failure> {
-    let name = directory.join(ADMIN_SOCKET).display().to_string();
-    match connect_at(directory, ADMIN_SOCKET) {
-        Ok(stream) => Ok((name, stream)),
-        Err(error) => Err(Failure::new(Exit::Unreachable, format!("cannot connect to {name}: {error}"))),
+/// The name of the socket, for errors.
+pub(super) fn socket_name(directory: &Path) -> String {
+    directory.join(ADMIN_SOCKET).display().to_string()
+}
+
+/// An agent for one call to the node that runs in `directory`. The node may be silent for `timeout`.
+pub(super) fn agent(
+    config: Config,
+    directory: &Path,
+    call: &Call<'_>,
+    timeout: Duration,
+) -> Result<Agent, Failure> {
+    let connected = connect_at(directory, ADMIN_SOCKET).and_then(|stream| {
+        stream.set_read_timeout(call.read_timeout.or((!call.patient).then_some(timeout)))?;
+        stream.set_write_timeout(Some(timeout))?;
+        Ok(stream)
+    });
+    let stream = connected.map_err(|error| {
+        Failure::new(Exit::Unreachable, format!("cannot connect to {}: {error}", socket_name(directory)))
+    })?;
+    Ok(Agent::with_parts(config, Socket(stream), NoLookup))
+}
+
+#[derive(Debug)]
+struct NoLookup;
+
+impl Resolver for NoLookup {
+    /// ureq requires an address, which [`Socket`] does not use.
+    fn resolve(&self, _: &Uri, _: &Config, _: NextTimeout) -> Result<ResolvedSocketAddrs, Error> {
+        let mut addresses = self.empty();
+        addresses.push(SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0)));
+        Ok(addresses)
     }
 }
 
-/// Sends a request and waits for the head of the response. The node may be silent for `timeout`.
-pub(super) fn send(mut stream: UnixStream, call: &Call<'_>, timeout: Duration) -> io::Result<Response<Body>> {
-    stream.set_read_timeout(call.read_timeout.or((!call.patient).then_some(timeout)))?;
-    stream.set_write_timeout(Some(timeout))?;
-    let headers = call.headers.iter().filter(|(name, _)| *name != "Expect");
-    let headers: String = headers.map(|(name, value)| format!("{name}: {value}\r\n")).collect();
-    let head = format!(
-        "{} {} HTTP/1.0\r\nHost: localhost\r\nContent-Length: {}\r\nUser-Agent: kvorum/{}\r\n{headers}\r\n",
-        call.method,
-        call.target(),
-        call.body.len(),
-        env!("CARGO_PKG_VERSION")
-    );
-    let sent = stream.write_all(head.as_bytes()).and_then(|()| stream.write_all(call.body));
-    // A node rejects an oversized body without reading it. Its response explains the failed write.
-    receive(BufReader::new(stream)).or_else(|error| sent.and(Err(error)))
+#[derive(Debug)]
+struct Socket(UnixStream);
+
+impl Connector for Socket {
+    type Out = Connection;
+
+    fn connect(&self, details: &ConnectionDetails<'_>, _: Option<()>) -> Result<Option<Connection>, Error> {
+        let buffers =
+            LazyBuffers::new(details.config.input_buffer_size(), details.config.output_buffer_size());
+        Ok(Some(Connection { stream: self.0.try_clone()?, buffers }))
+    }
 }
 
-/// The `Content-Length` of a response.
-pub(super) fn length<T>(response: &Response<T>) -> Option<u64> {
-    response.headers().get("Content-Length")?.to_str().ok()?.parse().ok()
+/// Its stream has the timeouts.
+#[derive(Debug)]
+struct Connection {
+    stream: UnixStream,
+    buffers: LazyBuffers,
 }
 
-fn receive(stream: impl BufRead + Send + Sync + 'static) -> io::Result<Response<Body>> {
-    let mut stream = stream.take(MAX_HEAD_BYTES);
-    let mut bytes = Vec::new();
-    while !bytes.ends_with(b"\r\n\r\n") {
-        if stream.read_until(b'\n', &mut bytes)? == 0 {
-            return Err(ErrorKind::UnexpectedEof.into());
+impl Transport for Connection {
+    fn buffers(&mut self) -> &mut dyn Buffers {
+        &mut self.buffers
+    }
+
+    fn transmit_output(&mut self, amount: usize, _: NextTimeout) -> Result<(), Error> {
+        match self.stream.write_all(&self.buffers.output()[..amount]) {
+            // A node rejects an oversized body without reading it. Its response explains the failed write.
+            Err(error) if matches!(error.kind(), ErrorKind::BrokenPipe | ErrorKind::ConnectionReset) => {
+                Ok(())
+            }
+            written => Ok(written?),
         }
     }
-    let mut headers = [EMPTY_HEADER; MAX_HEADERS];
-    let mut head = httparse::Response::new(&mut headers);
-    head.parse(&bytes).map_err(io::Error::other)?;
-    let response = Response::builder().status(head.code.unwrap_or(0));
-    let response =
-        head.headers.iter().fold(response, |response, field| response.header(field.name, field.value));
-    let response = response.body(()).map_err(io::Error::other)?;
-    stream.set_limit(length(&response).unwrap_or(u64::MAX));
-    Ok(response.map(|()| Body::builder().reader(stream)))
+
+    fn await_input(&mut self, _: NextTimeout) -> Result<bool, Error> {
+        let length = loop {
+            match self.stream.read(self.buffers.input_append_buf()) {
+                Err(error) if error.kind() == ErrorKind::Interrupted => {}
+                read => break read?,
+            }
+        };
+        self.buffers.input_appended(length);
+        Ok(length > 0)
+    }
+
+    /// The connection is not used again.
+    fn is_open(&mut self) -> bool {
+        false
+    }
 }
