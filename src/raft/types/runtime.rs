@@ -76,37 +76,9 @@ mod tests {
 
     use super::*;
 
-    type Suite = openraft::testing::runtime::Suite<Runtime>;
-
-    #[tokio::test(start_paused = true)]
-    async fn the_watch_channel_passes_the_tests_of_openraft() {
-        Suite::test_watch_init_value().await;
-        Suite::test_watch_overwrite_init_value().await;
-        Suite::test_watch_send_error_no_receiver().await;
-        Suite::test_watch_send_if_modified().await;
-        Suite::test_watch_wait_until_ge().await;
-        Suite::test_watch_wait_until().await;
-        Suite::test_watch_changed_marks_as_seen().await;
-        Suite::test_watch_borrow_and_update_marks_seen().await;
-        Suite::test_watch_changed_returns_immediately_when_unseen().await;
-        Suite::test_watch_multiple_borrow_then_changed().await;
-        Suite::test_watch_wait_loop_pattern().await;
-        Suite::test_watch_multiple_receivers().await;
-        Suite::test_watch_subscribe().await;
-        Suite::test_watch_send_if_different().await;
-        Suite::test_watch_send_if_greater().await;
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn the_bounded_channel_passes_the_tests_of_openraft() {
-        Suite::test_mpsc_recv_empty().await;
-        Suite::test_mpsc_recv_channel_closed().await;
-        Suite::test_mpsc_weak_sender_wont_prevent_channel_close().await;
-        Suite::test_mpsc_weak_sender_upgrade().await;
-        Suite::test_mpsc_send().await;
-        Suite::test_mpsc_send_to_closed_channel().await;
-        Suite::test_mpsc_buffer_size_range().await;
-        Suite::test_mpsc_backpressure().await;
+    #[test]
+    fn it_passes_the_tests_of_openraft() {
+        openraft::testing::runtime::Suite::<Runtime>::test_all();
     }
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
