@@ -216,7 +216,8 @@ impl Offline {
             let (database, keys) = counts.front_mut()?;
             *keys -= 1;
             let record = slots.find_map(|slot| self.store.entry(database.slot(Slot(slot))))?;
-            let key = Key::new(record.key.to_vec()).expect("the store has valid keys").in_database(*database);
+            let key =
+                Key::parse(record.key.to_vec()).expect("the store has valid keys").in_database(*database);
             let entry = self.store.fetch(&key).expect("the key has a slot").entry;
             let delete = Command::Delete { key: key.clone(), condition: Condition::Always };
             self.store.transact(&Transaction::single(delete), &[], &mut self.effects);

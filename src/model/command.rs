@@ -280,6 +280,16 @@ impl Transaction {
         self.commands.iter().filter_map(Command::key).chain(self.checks.iter().map(|check| &check.key))
     }
 
+    /// The length of its longest key, which may be one that a move brings.
+    pub(crate) fn longest_key_bytes(&self) -> usize {
+        let imports = self.commands.iter().flat_map(|command| match command {
+            Command::Shard(change) => change.imports(),
+            _ => &[],
+        });
+        let keys = self.keys().chain(imports.map(|import| &import.key));
+        keys.map(|key| key.as_bytes().len()).max().unwrap_or(0)
+    }
+
     /// Whether the transaction is within the limits.
     pub fn validate(&self) -> Result<(), TransactionTooLarge> {
         let count = self.commands.len() + self.checks.len();

@@ -421,13 +421,12 @@ fn a_staged_write_ends_at_its_timeout() {
         // The command waits for its round until shortly before its timeout. Its part takes longer than the rest.
         trio.hosts[leader].processor.hold(Duration::from_millis(4_890));
         let _first = trio.begin(leader, "DEL union").await;
-        let staged = trio.begin(leader, "SUNIONSTORE union set").await;
+        let staged = trio.begin(leader, "SPOP set 35000").await;
         sleep(Duration::from_millis(4_800)).await;
         trio.cut(&[(leader, a), (leader, b)]);
         assert_eq!(staged.await.expect("no panic"), Reply::NotApplied);
         trio.net.heal();
         trio.roles().await;
-        assert_eq!(trio.call(a, "EXISTS union").await, Reply::Number(0));
         assert_eq!(trio.call(a, "SUNIONSTORE union set").await, Reply::Number(40_000));
     });
 }

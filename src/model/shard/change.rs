@@ -141,6 +141,14 @@ pub(crate) enum Imported {
 }
 
 impl ShardChange {
+    /// The keys that it stages.
+    pub(crate) fn imports(&self) -> &[Import] {
+        match &*self.0 {
+            Operation::Chunk { imports, .. } => imports,
+            _ => &[],
+        }
+    }
+
     /// About its size in the log.
     pub(crate) fn size(&self) -> usize {
         match &*self.0 {

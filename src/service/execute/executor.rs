@@ -58,9 +58,9 @@ impl Executor {
         boxed(async move {
             if self.node.level() < Level::LONG_KEYS {
                 let database = transaction.keys().map(Key::database).max().unwrap_or_default();
-                let written = transaction.keys().map(|key| key.as_bytes().len());
-                let longest = written.chain(reads.iter().map(|(_, query)| longest_key(query))).max();
-                self.check_old_level(database, longest.unwrap_or(0)).await?;
+                let read = reads.iter().map(|(_, query)| longest_key(query));
+                self.check_old_level(database, read.fold(transaction.longest_key_bytes(), usize::max))
+                    .await?;
             }
             let needs_look = transaction.principal != Principal::Anonymous || self.node.has_users();
             if needs_look && self.refusal(&transaction, &reads).is_some() {
@@ -95,6 +95,11 @@ impl Executor {
         if self.node.level() < Level::TYPES {
             boxed(self.levels.require_database(database)).await?;
         }
+        self.check_key_level(key_bytes).await
+    }
+
+    /// Rejects a length of keys that the feature level does not have.
+    pub(crate) async fn check_key_level(&self, key_bytes: usize) -> Result<(), Error> {
         if key_bytes > MAX_KEY_BYTES {
             boxed(self.levels.require_level(Level::LONG_KEYS, "a longer key")).await.map_err(|error| {
                 match error {

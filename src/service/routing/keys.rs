@@ -58,8 +58,15 @@ impl Router {
             return here().await;
         }
         // Boxed, so that the future stays small without shards.
-        Box::pin(async { self.route(context)?.run(&mut OnOwner { keys: keys(), here, call, decode }).await })
-            .await
+        Box::pin(async {
+            let keys = keys();
+            // The owner may run a version that cannot decode a long key.
+            self.executor
+                .check_key_level(keys.iter().map(|key| key.as_bytes().len()).max().unwrap_or(0))
+                .await?;
+            self.route(context)?.run(&mut OnOwner { keys, here, call, decode }).await
+        })
+        .await
     }
 
     /// Reads on the shard of the keys. This node does not note the use of the keys; another shard does if `is_use`.

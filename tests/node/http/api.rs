@@ -94,9 +94,9 @@ fn keys_are_decoded_once() {
         let longest = format!("/v1/kv/{}", "%6b".repeat(4_096));
         assert_eq!(node.put(&longest, b"v").status, 201);
         assert_eq!(node.get(&format!("/v1/kv/{}", "k".repeat(4_096))).body, b"v");
-        let longer = format!("/v1/kv/{}", "k".repeat(4_097));
-        node.put(&longer, b"v").problem(400, "key-too-large");
-        node.get(&longer).problem(400, "key-too-large");
+        let longer = format!("/v1/kv/{}", "k".repeat(60_000));
+        assert_eq!(node.put(&longer, b"w").status, 201);
+        assert_eq!(node.get(&longer).body, b"w");
         node.put("/v1/kv/", b"v").problem(400, "invalid-argument");
         node.get("/v1/kv/").problem(400, "invalid-argument");
         for malformed in ["%", "%4", "%zz", "a%2"] {

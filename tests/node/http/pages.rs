@@ -21,9 +21,8 @@ const SMALL: [(&str, &str); 3] =
 #[test]
 fn pages_have_the_status_of_their_error() {
     for node in layouts(&SMALL) {
-        let long = "k".repeat(5_000);
-        let page = node.send("GET", &format!("/keys?key={long}"), &[PAGE], b"");
-        assert_eq!((page.status, node.get(&format!("/v1/kv/{long}")).status), (400, 400));
+        let page = node.send("GET", "/keys?database=16", &[PAGE], b"");
+        assert_eq!((page.status, node.get("/v1/kv/k?database=16").status), (400, 400));
         assert_eq!(node.send("GET", "/nowhere", &[PAGE], b"").status, 404);
         for (status, length) in [(507, 1_500), (413, 3_000)] {
             let value = "v".repeat(length);

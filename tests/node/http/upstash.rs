@@ -119,9 +119,9 @@ fn a_node_needs_no_redis_port() {
     {
         assert_eq!(ok(&node, "/", scan), json!({ "result": ["0", ["n", "string"]] }));
     }
-    assert_eq!(metric(&node, "kvorum_requests_total", &["command=\"incr\"", "protocol=\"resp\""]), 12);
-    assert_eq!(metric(&node, "kvorum_requests_total", &["command=\"command\"", "protocol=\"http\""]), 0);
-    assert_eq!(node.get("/").header("content-type"), Some("text/html; charset=utf-8"));
+    assert_eq!(metric(&node, "kvorum_commands_total", &["command=\"incr\"", "protocol=\"resp\""]), 12);
+    assert_eq!(metric(&node, "kvorum_commands_total", &["command=\"command\"", "protocol=\"http\""]), 0);
+    assert!(node.get("/").header("location").is_some(), "a GET still leads to the dashboard");
 }
 
 /// Goal: values survive both encodings across the pieces of a response. Without base64, a binary one is an error.

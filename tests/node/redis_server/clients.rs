@@ -94,6 +94,9 @@ fn info_has_the_fields_that_redis_and_valkey_share() {
     let listed = info_fields(&mut Server::new().start(&[]));
     let own = BTreeSet::from_iter(listed.iter());
     assert_eq!(own.len(), listed.len(), "a field appears twice");
-    let missing = Vec::from_iter(redis.intersection(&valkey).filter(|field| !own.contains(field)));
+    // These lines list the second address and the modules of a server.
+    let is_missing =
+        |field: &&String| !own.contains(field) && !["listener1", "module"].contains(&field.as_str());
+    let missing = Vec::from_iter(redis.intersection(&valkey).filter(is_missing));
     assert!(missing.is_empty() && own.len() > 150, "{missing:?}");
 }

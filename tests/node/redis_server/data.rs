@@ -92,7 +92,7 @@ fn unsupported_keys_can_be_skipped() {
     for flag in ["--appendonly no", "--appendonly yes"] {
         let mut server = Server::new();
         server.with_real(&real, flag, |link| {
-            link.pipeline(&["SET good 1", "SET  empty", &format!("SET {} long", "k".repeat(5_000))]);
+            link.pipeline(&["SET good 1", "SET  empty", &format!("SET {} long", "k".repeat(65_536))]);
             link.eval("for _, n in ipairs{2e5, 2e5, 2e5, 105e6, 1} do redis.call('RPUSH', 'list', string.rep('x', n)) end", "0");
         });
         server.exits(&[flag], 74, "KVORUM_SKIP_UNSUPPORTED_KEYS=yes");

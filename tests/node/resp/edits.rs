@@ -39,7 +39,7 @@ fn one_long_value_refuses_a_whole_mset() {
 fn a_failed_watch_stops_its_transaction() {
     for mut node in layouts(&[]) {
         let mut link = Link::to_node(&mut node);
-        let watch = format!("WATCH k {}", "x".repeat(5_000));
+        let watch = format!("WATCH k {}", "x".repeat(65_536));
         let replies = link.pipeline(&[&watch, "MULTI", "SET k 1", "EXEC", "EXISTS k"]);
         assert_eq!(replies[3..], ["-EXECABORT Transaction discarded because of previous errors.", ":0"]);
         assert_eq!(link.pipeline(&["MULTI", "SET k 1", "EXEC", "EXISTS k"])[3], ":1");

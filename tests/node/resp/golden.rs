@@ -52,6 +52,14 @@ fn without_cursors(story: &str) -> String {
     [before, &after[..pages.start], &after[pages.end..]].concat()
 }
 
+/// Each process counts its clients from a random number.
+fn without_client_ids(story: &str) -> String {
+    let parts = story
+        .split("\nid\n:")
+        .map(|part| part.trim_start_matches(|character: char| character.is_ascii_digit()));
+    Vec::from_iter(parts).join("\nid\n:1")
+}
+
 /// The bytes that a block stands for.
 fn bytes(block: &str) -> Vec<u8> {
     let mut bytes = Vec::new();
@@ -140,7 +148,7 @@ fn exchanges_go_as_they_are_written() {
                 Layout::Follower => with_three_members(&story),
                 Layout::Shards => without_cursors(&story),
             };
-            let told = told(&story, address);
+            let (told, story) = (without_client_ids(&told(&story, address)), without_client_ids(&story));
             if node.layout == Layout::Single && std::env::var_os("UPDATE_GOLDEN").is_some() {
                 std::fs::write(&path, &told).expect("the golden file is writable");
                 continue;

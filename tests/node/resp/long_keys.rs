@@ -18,7 +18,7 @@ fn they_work_as_short_ones_do() {
         let [text, list] = ['t', 'l'].map(longest);
         link.check(&[("CONFIG SET notify-keyspace-events KA", "OK")]);
         subscriber.call(&format!("SUBSCRIBE __keyspace@0__:{text}"));
-        let mut watch = Events::open(node.address(), "/v1/watch?prefix=kk", &[]).ok().expect("a watch");
+        let mut watch = Events::open(node.address(), "/v1/watch?prefix=kk", &[]).expect("a watch");
         link.check(&[(&format!("SET {text} rows EX 99"), "OK"), (&format!("GET {text}"), "rows")]);
         assert!(subscriber.text() == format!("[message __keyspace@0__:{text} set]"));
         let event = std::iter::from_fn(|| watch.next()).find(|event| event.data.get("key").is_some());

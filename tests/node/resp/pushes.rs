@@ -77,10 +77,11 @@ fn invalidations_are_redirected() {
 fn names_and_counts_have_limits() {
     for mut node in layouts(&[]) {
         let mut link = Link::to_node(&mut node);
-        let long = "c".repeat(5_000);
+        let long = "c".repeat(65_600);
         link.check(&[
-            (&format!("PUBLISH {long} m"), "-ERR a channel or pattern may have at most 4160 bytes"),
-            (&format!("SUBSCRIBE {long}"), "-ERR a channel or pattern may have at most 4160 bytes"),
+            (&format!("PUBLISH {long} m"), "-ERR a channel may have at most 65599 bytes"),
+            (&format!("SUBSCRIBE {long}"), "-ERR a channel may have at most 65599 bytes"),
+            (&format!("PSUBSCRIBE {}", &long[..4_161]), "-ERR a pattern may have at most 4160 bytes"),
             (&format!("PSUBSCRIBE{}", " p".repeat(10_001)), "-ERR a connection may have at most 10000"),
             ("GET a", "nil"),
         ]);

@@ -93,7 +93,7 @@ fn a_batch_arrives_together() {
 /// Goal: a wrong request gets an error that names its cause, and no stream.
 #[test]
 fn wrong_requests_are_rejected() {
-    for node in layouts(&[]) {
+    for node in layouts(&[("cluster.max_level", "8")]) {
         let reject = |query: &str, headers: &[(&str, &str)]| {
             Events::open(node.address(), &format!("/v1/watch?{query}"), headers).err().expect("no stream")
         };

@@ -106,8 +106,10 @@ pub(crate) struct DemandMessage {
 
 impl Work {
     pub(crate) fn encode(transaction: &Transaction, reads: &[(usize, Query)]) -> Work {
+        // The other shard may run an older version.
+        let has_long_key = transaction.longest_key_bytes() > Level::TYPES.max_key_bytes();
         let entry = LogEntry {
-            level: Level::TYPES,
+            level: if has_long_key { Level::LONG_KEYS } else { Level::TYPES },
             at: Timestamp(0),
             touches: Vec::new(),
             transactions: vec![transaction],

@@ -21,6 +21,8 @@ const EXEMPT: &[&str] = &[
     "OBJECT HELP",
     "PFDEBUG",
     "PFSELFTEST",
+    // Only Upstash has it.
+    "SCAN WITHTYPE",
     "XGROUP HELP",
     "XINFO HELP",
 ];
