@@ -114,7 +114,7 @@ def glide_cluster(ports):
     from glide_sync import GlideClusterClient, GlideClusterClientConfiguration, NodeAddress
 
     def masters():
-        clients = [redis.Redis(port=port, lib_name="GlidePy") for port in ports]
+        clients = [redis.Redis(port=port, driver_info=redis.DriverInfo("GlidePy")) for port in ports]
         return {client.execute_command("CLUSTER", "SLOTS")[0][2][1] for client in clients}
 
     (master,) = masters()
