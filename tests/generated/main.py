@@ -79,6 +79,9 @@ def go(directory, url, cluster):
     served = run(directory / "program", url, *peers, cluster.url(MEMBER), TMPDIR=str(directory))
     for path, methods in json.loads((directory.parent / "openapi.json").read_text())["paths"].items():
         for method, operation in methods.items():
+            # A generated method returns only at the end of a response, and a subscription has none.
+            if operation["operationId"] in ("upstashSubscribe", "upstashPsubscribe"):
+                continue
             pattern = f"^{method.upper()} {re.sub(r'{[a-z]+}', '[^/]+', path)}$"
             assert re.search(pattern, served, re.MULTILINE), f"Go has decoded no success of {operation['operationId']}"
 

@@ -110,6 +110,7 @@ func main() {
 	ctx := withToken(must(client.AccountsAPI.CreateToken(session).NewToken(token).Execute()).Token)
 	application(ctx, client.KeysAPI)
 	otherKeyOperations(ctx, client.KeysAPI)
+	upstashOperations(ctx, client.UpstashAPI)
 	accountOperations(ctx, client)
 	clusterOperations(ctx, client, os.Args[2], connect(os.Args[4]))
 	shardOperations(ctx, client.ClusterAPI, os.Args[3])

@@ -39,6 +39,13 @@ func otherKeyOperations(ctx context.Context, keys *api.KeysAPIService) {
 	equal(must(keys.ClearKeys(ctx).Confirm("all").Execute()).Keys, int64(1))
 }
 
+func upstashOperations(ctx context.Context, upstash *api.UpstashAPIService) {
+	equal(must(upstash.UpstashCommand(ctx).RequestBody([]any{"SET", "visits", 1}).Execute()).Result, "OK")
+	replies := must(upstash.UpstashPipeline(ctx).RequestBody([][]any{{"INCR", "visits"}, {"LPOP", "visits"}}).Execute())
+	equal([]any{replies[0].Result, replies[1].GetError()[:9]}, []any{2.0, "WRONGTYPE"})
+	equal(must(upstash.UpstashTransaction(ctx).RequestBody([][]any{{"GETDEL", "visits"}}).Execute())[0].Result, "2")
+}
+
 func accountOperations(ctx context.Context, client *api.APIClient) {
 	accounts, users := client.AccountsAPI, client.UsersAPI
 	login := *api.NewLogin("bob+test@example.com", "correct horse")
