@@ -78,13 +78,34 @@ fn an_upgrade_after_a_rollback_applies_its_settings() {
     }
 }
 
+/// Goal: a command that names a client of an older node gets an error, and no stranger takes its effect.
+#[test]
+#[ignore = "needs the last release in KVORUM_RELEASED_BIN: `.ci/run full` runs it"]
+fn a_client_of_an_older_node_is_out_of_reach() {
+    let released = std::env::var("KVORUM_RELEASED_BIN").expect("the path of the released program");
+    let places = Cluster::of(2, 2).with("resp.listen", "127.0.0.1:0");
+    let old = places.try_begin_as(Command::new(released), places.path(0), places.peers[0], &[]);
+    let mut nodes =
+        [places.try_begin(1, &[]), old].map(|node| node.join().expect("no panic").expect("it starts"));
+    nodes.iter().for_each(await_ready);
+    let [mut new, mut old] = nodes.each_mut().map(Link::to_node);
+    let old_id = old.number("CLIENT ID");
+    for command in ["TRACKING ON REDIRECT", "UNBLOCK", "KILL ID", "LIST ID"] {
+        let reply = new.call(&format!("CLIENT {command} {old_id}"));
+        assert!(reply.starts_with("-ERR") && reply.contains("a version before 0.6"), "{command}: {reply}");
+    }
+    old.check(&[(&format!("CLIENT TRACKING ON REDIRECT {}", new.number("CLIENT ID")), "-ERR")]);
+    new.check(&[(&format!("SET {} 1", "k".repeat(4_097)), "-ERR the key has 4097 bytes"), ("SET k 1", "OK")]);
+    old.check(&[("GET k", "1")]);
+}
+
 /// Goal: commands that depend on values work on every node under every leader of a mixed cluster, and after the
 /// level is raised.
 #[test]
 #[ignore = "needs the last release in KVORUM_RELEASED_BIN: `.ci/run full` runs it"]
 fn redis_commands_work_throughout_an_upgrade() {
     // A cluster of the release may not have raised its level yet.
-    for level in [4, 5, 6, 7] {
+    for level in [4, 5, 6, 7, 8] {
         upgrade_under_commands(level);
     }
 }
