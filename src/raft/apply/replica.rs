@@ -319,6 +319,7 @@ impl Replica {
 
     /// Shows an applied entry and its events to readers.
     fn end(&self, id: &LogId, effects: &mut Effects) {
+        debug_assert_eq!(self.staging.bytes(), 0, "every entry but a part ends the staging");
         self.applied.lock().last = Some(*id);
         let mut events = effects.events().take();
         if let Some(events) = &mut events {
@@ -379,6 +380,12 @@ impl Replica {
 
     /// The last step of an entry under the store's lock.
     pub(super) fn end_entry(&self, store: &Store, effects: &Effects, noted: &mut Noted) {
+        debug_assert!(
+            self.entry_lock.try_lock().is_err(),
+            "the entry lock is held while an entry is applied"
+        );
+        debug_assert_eq!(self.begun_index(), effects.position(), "an entry is announced before its effects");
+        debug_assert!(store.now() >= self.now(), "cluster time never goes back");
         self.removals.note(effects, noted, store.now());
         if effects.changes.cleared > 0 {
             self.readings.flush_index.store(effects.position(), Ordering::Relaxed);
@@ -428,6 +435,7 @@ impl Replica {
     }
 
     fn publish(&self, id: &LogId) {
+        debug_assert_eq!(self.feed.end(), id.index + 1, "the feed has an entry before it counts as applied");
         self.applied_term.store(id.leader_id.term, Ordering::Release);
         self.applied_index.set(id.index);
         self.log.note_applied(id.index);

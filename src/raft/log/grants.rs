@@ -118,6 +118,10 @@ impl Grants {
         if let Some(end) = last_end {
             sleep_until(end).await;
         }
+        debug_assert!(
+            self.state.lock().members.values().all(|member| member.running_lease().is_none()),
+            "no lease runs during a suspension"
+        );
         suspension
     }
 }

@@ -194,6 +194,7 @@ fn settle(Outcome { round, results, touches }: Outcome, waiting: &mut VecDeque<W
             Err(error) => next.fail(error),
         }
     }
+    debug_assert!(round.is_some() || !held.iter().any(|held| held.has_written), "a write has an entry");
     Evaluation { round, held, stages, touches }
 }
 
