@@ -372,8 +372,8 @@ fn a_compaction_on_a_full_disk_makes_room() {
         eventually("the node reserves space", || reserve.bytes().expect("its size") > 0).await;
         let space = kvorum::disk::Disk::space(&disk, Path::new("/data")).expect("its space");
         disk.set_capacity(Some(space.size_bytes - space.free_bytes + (96 << 10)));
-        // The node itself cannot make room as long as it cannot take a snapshot. The error is not ENOSPC: the node
-        // would give up its reserve for the snapshot, and the log would take that space.
+        // The node itself cannot make room as long as it cannot take a snapshot. It must keep its reserve meanwhile, or
+        // the log would take that space.
         let no_snapshot = Fault {
             operation: Operation::Create,
             name: "unfinished".to_owned(),
@@ -381,6 +381,7 @@ fn a_compaction_on_a_full_disk_makes_room() {
             times: u64::MAX,
             errno: 5,
         };
+        disk.inject(Fault { operation: Operation::SetLen, name: "reserve".to_owned(), ..no_snapshot });
         disk.inject(no_snapshot);
         let deadline = soon();
         let mut n = 0;
