@@ -8,10 +8,11 @@ import threading
 
 import pytest
 import redis
-from launcher import Cluster, wait_until
 from upstash_ratelimit import FixedWindow, Ratelimit, SlidingWindow, TokenBucket
 from upstash_redis import Redis
 from upstash_redis.errors import UpstashError
+
+from launcher import Cluster, wait_until
 
 PASSWORD = "correct horse"
 LIMIT = 600
