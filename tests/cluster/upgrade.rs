@@ -62,7 +62,7 @@ fn a_cluster_of_the_last_release_upgrades_and_rolls_back() {
 #[ignore = "needs the last release in KVORUM_RELEASED_BIN: `.ci/run full` runs it"]
 fn an_upgrade_after_a_rollback_applies_its_settings() {
     let released = std::env::var("KVORUM_RELEASED_BIN").expect("the path of the released program");
-    let places = Followers(Cluster::of(1, 1));
+    let places = Followers(Cluster::of(1, 1).with("cluster.max_level", "8"));
     places.write(0, "settings", "max_keys = 7");
     for program in [PROGRAM, &released, PROGRAM] {
         let mut command = Command::new(program);

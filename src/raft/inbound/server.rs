@@ -30,7 +30,7 @@ use crate::raft::peer::message::{self, Envelope};
 use crate::raft::peer::transport::accept;
 use crate::raft::peer::{
     APPEND_PATH, CALL_PATH, CONVERSE_PATH, ENVELOPE_HEADER, INSTALL_PATH, KEEP_ALIVE_TIMEOUT,
-    MAX_MESSAGE_BYTES, Proof, Rejection, SECRET_HEADER, Secret, UnprovenLimit, refused,
+    MAX_MESSAGE_BYTES, Proof, Rejection, SECRET_HEADER, Secret, UNKNOWN_REQUEST, UnprovenLimit, refused,
 };
 use crate::raft::{Connection, Transport};
 
@@ -183,7 +183,7 @@ impl UnaryService<message::Request> for Calls {
         let envelope = self.0.envelope;
         Box::pin(async move {
             let Some(ask) = request.into_inner().body else {
-                return Err(Status::unimplemented("unknown request from a newer version"));
+                return Err(Status::unimplemented(UNKNOWN_REQUEST));
             };
             let said = peer.dispatcher.answer(&envelope, ask).await;
             peer.done(said.map(|body| message::Response { body: Some(body) }))

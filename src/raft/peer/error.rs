@@ -8,6 +8,9 @@ use super::guard::Rejection;
 /// The header that carries the name of a refusal.
 const REFUSED: &str = "kvorum-refused";
 
+/// The text of the status for a call that a node cannot decode. All versions send it.
+pub(crate) const UNKNOWN_REQUEST: &str = "unknown request from a newer version";
+
 /// The reason why a call has no answer.
 #[derive(Clone, Debug, thiserror::Error)]
 pub(crate) enum CallError {
@@ -27,6 +30,10 @@ impl CallError {
         let refused = status.metadata().get(REFUSED).and_then(|name| name.to_str().ok());
         if let Some(refusal) = refused.and_then(Rejection::named) {
             return CallError::Refused(refusal);
+        }
+        // On a stream, the node rejects such a request with this reason.
+        if status.code() == Code::Unimplemented && status.message() == UNKNOWN_REQUEST {
+            return CallError::Refused(Rejection::Malformed);
         }
         let mut cause: Option<&dyn std::error::Error> = Some(status);
         while let Some(error) = cause {

@@ -24,7 +24,7 @@ mod unproven;
 mod window;
 
 pub(crate) use backoff::{PeerBackoff, Purpose};
-pub(crate) use error::{CallError, refused};
+pub(crate) use error::{CallError, UNKNOWN_REQUEST, refused};
 pub(crate) use framed::{FRAMED, Framed, MAX_MESSAGE_BYTES, Messages};
 pub(crate) use guard::{Guard, LocalIdentity, Rejection};
 pub(crate) use link::{
