@@ -57,7 +57,8 @@ pub(crate) fn check_determinism(project: &Project) -> Vec<Violation> {
     violations
 }
 
-/// Every dependency of Cargo.toml has a row in the table and is named somewhere in the code.
+/// Every dependency of Cargo.toml has a row in the table and is named somewhere in the code. One whose row allows no
+/// place only pins a version.
 pub(crate) fn check_dependencies(project: &Project) -> Vec<Violation> {
     let manifest = project.files.get("Cargo.toml").map_or("", String::as_str);
     let mut violations = Vec::new();
@@ -65,7 +66,11 @@ pub(crate) fn check_dependencies(project: &Project) -> Vec<Violation> {
         if !HOMES.iter().any(|home| home.name == name) {
             violations.push(Violation::new("Cargo.toml", line, format!("`{name}` has no home in the table")));
         }
-        if !project.crate_sources().any(|(_, source)| foreign_paths(source).any(|p| p.segments[0] == name)) {
+        let is_pin = HOMES.iter().any(|home| home.name == name && home.places.is_empty());
+        let is_used = || {
+            project.crate_sources().any(|(_, source)| foreign_paths(source).any(|p| p.segments[0] == name))
+        };
+        if !is_pin && !is_used() {
             violations.push(Violation::new("Cargo.toml", line, format!("`{name}` is used nowhere")));
         }
     }
