@@ -103,6 +103,8 @@ fn leader_dies_beside_a_full_disk(restarted: bool) {
         let is_full = full.get("/readyz").json()["disk"] == "full";
         if !is_full {
             small.fill();
+            // It notices the full disk only when it needs its next segment.
+            loaded([&dying, &left], || for_a_while(1));
         }
         is_full.then_some(())
     });

@@ -1,7 +1,9 @@
 //! Free ports for nodes that must know each other's addresses before they start.
 
-use std::net::{SocketAddr, TcpListener, UdpSocket};
+use std::net::{SocketAddr, UdpSocket};
 use std::ops::Range;
+
+use tokio::net::TcpSocket;
 
 /// Below the ephemeral ports, so that no outgoing connection takes one.
 const PORTS: Range<u16> = 10_000..20_000;
@@ -22,6 +24,8 @@ pub(crate) fn free_port() -> SocketAddr {
 /// The UDP port of the same number is the lock that keeps other test processes away (`ports.py` too).
 pub(crate) fn reserve(address: SocketAddr) -> Option<UdpSocket> {
     let lock = UdpSocket::bind(address).ok()?;
-    TcpListener::bind(address).ok()?;
+    // It does not listen: a child that another test is starting holds a copy for a moment, and would accept clients.
+    let probe = TcpSocket::new_v4().ok()?;
+    probe.set_reuseaddr(true).and_then(|()| probe.bind(address)).ok()?;
     Some(lock)
 }

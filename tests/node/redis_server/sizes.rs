@@ -114,6 +114,8 @@ fn an_append_only_file_is_loaded_once() {
         encode(&["RPUSH", "jobs", &"j".repeat(8_000)], &mut file);
     }
     fs::write(server.path("appendonly.aof"), file).unwrap();
+    // On a busy machine, free pages that wait for their release would add up to 70 MiB to the peak.
+    server.set("_RJEM_MALLOC_CONF", "dirty_decay_ms:0");
     server.start(&["--appendonly", "yes"]).check(&[("DBSIZE", "8001"), ("LLEN jobs", "8000")]);
     let status = fs::read_to_string(format!("/proc/{}/status", server.pid().as_raw_pid())).unwrap();
     let mib = |name| {
