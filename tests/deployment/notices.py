@@ -16,7 +16,7 @@ def check_crates():
     """Goal: each dependency has a licence file, or a licence whose text the notices have anyway."""
     dependencies = tomllib.loads((ROOT / "Cargo.toml").read_text())["dependencies"]
     # The code of a macro is not in the binary.
-    assert set(dependencies) - set(CRATES) <= {"async-trait"}
+    assert set(dependencies) - set(CRATES) <= {"async-trait", "openraft-macros"}
     assert "proptest" not in CRATES
     for section in CRATES.values():
         title = section.splitlines()[0]
