@@ -16,7 +16,7 @@ use crate::model::limits::{MAX_TRANSACTION_BYTES, MAX_TRANSACTION_COMMANDS};
 use crate::service::{Bodies, Consistency, Error, Gate, Kv, Part, Requester, Step};
 
 /// Maximum size of a message without its value. The longest key leaves ample room.
-const SMALL_MESSAGE_BYTES: usize = 8 << 10;
+const SMALL_MESSAGE_BYTES: usize = 72 << 10;
 
 /// Maximum size of a batch: its keys and values, and 1 MiB for the other fields of its steps.
 const BATCH_MESSAGE_BYTES: usize = MAX_TRANSACTION_BYTES + (1 << 20);

@@ -237,7 +237,7 @@ def test_invalid_requests(nodes, kv):
 
 
 def test_size_limits(kv):
-    key, value = b"k" * 4096, bytes(range(256)) * (8 * MIB // 256)
+    key, value = b"k" * 65_535, bytes(range(256)) * (8 * MIB // 256)
     put(kv, key, value)
     assert get(kv, key).value == value
     assert [result.get.value for result in batch(kv, *[pb.Step(get=pb.GetRequest(key=key))] * 2)] == [value] * 2

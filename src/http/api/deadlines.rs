@@ -53,7 +53,7 @@ impl Deadlines {
     async fn get_key_ttl(
         &self,
         caller: Requester,
-        /// Key of 1 to 4,096 bytes. This page and generated clients encode it for the URL.
+        /// The key. This page and generated clients encode it for the URL. Use a batch for one above 4,096 bytes.
         key: Param<Key>,
         /// Database, from 0 to 15.
         database: Param<Database>,
@@ -97,7 +97,7 @@ impl Deadlines {
     async fn put_key_ttl(
         &self,
         caller: Requester,
-        /// Key of 1 to 4,096 bytes. This page and generated clients encode it for the URL.
+        /// The key. This page and generated clients encode it for the URL. Use a batch for one above 4,096 bytes.
         key: Param<Key>,
         /// Database, from 0 to 15.
         database: Param<Database>,
@@ -124,7 +124,7 @@ impl Deadlines {
     async fn delete_key_ttl(
         &self,
         caller: Requester,
-        /// Key of 1 to 4,096 bytes. This page and generated clients encode it for the URL.
+        /// The key. This page and generated clients encode it for the URL. Use a batch for one above 4,096 bytes.
         key: Param<Key>,
         /// Database, from 0 to 15.
         database: Param<Database>,

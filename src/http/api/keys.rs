@@ -85,7 +85,7 @@ impl Keys {
     async fn get_key(
         &self,
         caller: Requester,
-        /// Key of 1 to 4,096 bytes. This page and generated clients encode it for the URL.
+        /// The key. This page and generated clients encode it for the URL. Use a batch for one above 4,096 bytes.
         key: Param<Key>,
         /// Database, from 0 to 15.
         database: Param<Database>,
@@ -117,7 +117,7 @@ impl Keys {
     async fn head_key(
         &self,
         caller: Requester,
-        /// Key of 1 to 4,096 bytes. This page and generated clients encode it for the URL.
+        /// The key. This page and generated clients encode it for the URL. Use a batch for one above 4,096 bytes.
         key: Param<Key>,
         /// Database, from 0 to 15.
         database: Param<Database>,
@@ -157,7 +157,7 @@ impl Keys {
     async fn put_key(
         &self,
         caller: Requester,
-        /// Key of 1 to 4,096 bytes. This page and generated clients encode it for the URL.
+        /// The key. This page and generated clients encode it for the URL. Use a batch for one above 4,096 bytes.
         key: Param<Key>,
         /// Database, from 0 to 15.
         database: Param<Database>,
@@ -197,7 +197,7 @@ impl Keys {
     async fn delete_key(
         &self,
         caller: Requester,
-        /// Key of 1 to 4,096 bytes. This page and generated clients encode it for the URL.
+        /// The key. This page and generated clients encode it for the URL. Use a batch for one above 4,096 bytes.
         key: Param<Key>,
         /// Database, from 0 to 15.
         database: Param<Database>,
@@ -225,7 +225,7 @@ impl Keys {
     async fn incr_key(
         &self,
         caller: Requester,
-        /// Key of 1 to 4,096 bytes. This page and generated clients encode it for the URL.
+        /// The key. This page and generated clients encode it for the URL. Use a batch for one above 4,096 bytes.
         key: Param<Key>,
         /// Database, from 0 to 15.
         database: Param<Database>,
