@@ -7,7 +7,9 @@
 use std::any::Any;
 
 use futures_util::future::{self, BoxFuture, JoinAll, TryJoinAll};
-use tokio::task::{self, JoinError};
+use tokio::task::JoinError;
+
+use crate::system;
 
 /// Moves a future to the heap, and hides its type from the caller.
 pub(crate) fn boxed<'a, T>(future: impl Future<Output = T> + Send + 'a) -> BoxFuture<'a, T> {
@@ -28,12 +30,12 @@ pub(crate) fn try_join_all<'a, T, E>(
     future::try_join_all(box_all(futures))
 }
 
-/// As [`task::spawn_blocking`], whose task is then compiled once. The work starts at once, and outlives the future.
+/// As [`tokio::task::spawn_blocking`], whose task is then compiled once. The work starts at once, and outlives the future.
 pub(crate) fn spawn_blocking<T: Send + 'static>(
     work: impl FnOnce() -> T + Send + 'static,
 ) -> impl Future<Output = Result<T, JoinError>> {
     let work: Box<dyn FnOnce() -> Box<dyn Any + Send> + Send> = Box::new(|| Box::new(work()));
-    let task = task::spawn_blocking(work);
+    let task = system::spawn_blocking(work);
     async { Ok(*task.await?.downcast().expect("the work returns this type")) }
 }
 

@@ -6,14 +6,14 @@
 
 #![expect(clippy::disallowed_methods, reason = "the one reader of clocks")]
 
-use std::sync::LazyLock;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use rustix::time::{ClockId, clock_gettime};
 use tokio::time::{Interval, MissedTickBehavior, interval_at};
 
 use crate::model::Timestamp;
+use crate::system::{self, Instant};
 
 /// The clock that counts sleep. On macOS the monotonic clock does.
 #[cfg(target_os = "linux")]
@@ -86,9 +86,8 @@ impl Clock for ManualClock {
 /// Ticks of an interval, the first at once. All intervals count from one moment, so that an idle thread wakes once for
 /// several of them. Missed ticks are skipped.
 pub(crate) fn ticks(every: Duration) -> Interval {
-    static ORIGIN: LazyLock<tokio::time::Instant> = LazyLock::new(tokio::time::Instant::now);
     let now = tokio::time::Instant::now();
-    let phase = Duration::from_nanos(((now - *ORIGIN).as_nanos() % every.as_nanos()) as u64);
+    let phase = Duration::from_nanos(((now - system::origin()).as_nanos() % every.as_nanos()) as u64);
     let mut ticks = interval_at(now - phase, every);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
     ticks

@@ -18,6 +18,7 @@ mod client;
 pub mod clock;
 mod commands;
 pub mod config;
+mod directory;
 pub mod disk;
 pub mod docs;
 mod grpc;
@@ -26,6 +27,7 @@ pub mod http;
 mod http_client;
 mod import;
 pub mod kubernetes;
+mod member;
 pub mod model;
 pub mod net;
 pub mod raft;
@@ -37,7 +39,11 @@ pub mod shutdown;
 mod sizing;
 mod snapshot;
 pub mod store;
+mod system;
 pub mod telemetry;
 mod text;
 pub mod ui;
 pub mod wal;
+
+#[cfg(replay)]
+pub use system::replay;

@@ -7,9 +7,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::setup::Setup;
+use crate::directory::Notes;
 use crate::disk::Real;
 use crate::model::{Assignment, SettingsChange, Storage};
-use crate::raft::Notes;
 
 /// Values by the labels of their settings.
 pub(super) type Record = BTreeMap<String, String>;

@@ -85,7 +85,7 @@ impl MemorySampler {
                 is_soft = self.sizing.hard_bytes.is_some(),
                 "the memory limit of the container has changed"
             );
-            self.node.resize_container(&self.sizing);
+            self.node.memory().resize_container(&self.sizing);
             self.gate.fit_clients(self.sizing.client_bytes(), self.sizing.backlog_bytes());
             self.gate.set_pressure(Pressure::None);
         }
@@ -103,7 +103,7 @@ impl MemorySampler {
 
     /// Warns once when other processes stop the writes, and again only after the group has had room.
     fn report_others(&mut self, used: MemoryUse) {
-        let critical_bytes = self.sizing.critical_bytes(self.node.is_cache());
+        let critical_bytes = self.sizing.critical_bytes(self.node.readings().is_cache());
         if used.total_bytes() < self.sizing.pressure_bytes() {
             self.has_reported_others = false;
         } else if let Some(container) = &self.container
@@ -127,7 +127,7 @@ impl MemorySampler {
         let other_bytes = self.group_other_bytes.saturating_sub(container.hard_bytes - container.limit_bytes);
         let measure = || MemoryUse {
             resident_bytes: Anonymous::read(&Real).bytes() + file_bytes,
-            client_bytes: self.gate.client_bytes() + self.node.transit_bytes(),
+            client_bytes: self.gate.client_bytes() + self.node.memory().transit_bytes(),
             other_bytes,
         };
         let mut used = measure();
@@ -143,13 +143,13 @@ impl MemorySampler {
             used = measure();
             self.client_peak = used.client_bytes;
         }
-        self.node.observe_memory(used, elapsed);
+        self.node.memory().observe_memory(used, elapsed);
         self.report_others(used);
         self.gate.set_pressure(self.pressure(used.total_bytes()));
     }
 
     fn pressure(&self, used_bytes: u64) -> Pressure {
-        if used_bytes >= self.sizing.throttle_bytes() || self.node.endangers_last_keys() {
+        if used_bytes >= self.sizing.throttle_bytes() || self.node.memory().endangers_last_keys() {
             Pressure::Severe
         } else if used_bytes >= self.sizing.pressure_bytes() {
             Pressure::High

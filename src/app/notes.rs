@@ -9,9 +9,10 @@ use super::retry::settle;
 use super::setup::Setup;
 use crate::boxed::spawn_blocking;
 use crate::clock::ticks;
+use crate::directory::Notes;
 use crate::disk::Real;
 use crate::model::Assignment;
-use crate::raft::{Node, Notes};
+use crate::raft::Node;
 use crate::service::Kv;
 
 /// How often the limit of the store is compared with its note.

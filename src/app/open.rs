@@ -15,9 +15,10 @@ use crate::boxed::{boxed, spawn_blocking};
 use crate::bucket::Location;
 use crate::clock::SystemClock;
 use crate::config::{RedisServer, place_sizing};
+use crate::directory::FIRST_NODE;
 use crate::disk::Real;
 use crate::model::Level;
-use crate::raft::{self, FIRST_NODE, Node, OpenError, Options, Restore};
+use crate::raft::{self, Node, OpenError, Options, Restore};
 use crate::redis_files::{Folder, Role, Start};
 
 /// How long `redis-server` waits for a directory that is locked. The server before it may still be stopping.

@@ -110,7 +110,7 @@ async fn run(loaded: Loaded, reread: Reread, setup: &Setup, raft: Handle) -> Res
     let abort = opening.abort_handle();
     let assembled = async {
         let opened = opening.await.map_err(|panic| Error::Broken(panic.to_string()))??;
-        opened.node.announce_redis_address(redis_address);
+        opened.node.peers().announce_redis_address(redis_address);
         assemble(&gate, opened).await
     };
     let Parts { opened, history, kv, provision } = tokio::select! {
@@ -153,7 +153,7 @@ async fn run(loaded: Loaded, reread: Reread, setup: &Setup, raft: Handle) -> Res
     };
     // Drain first: whoever reads the log line below must find the node unready.
     gate.drain();
-    node.script_stops().set_stopping(true);
+    node.scripts().stops().set_stopping(true);
     if ended.is_err() {
         tasks.stop(Instant::now() + AFTER_FAILURE).await;
     }
@@ -178,7 +178,7 @@ async fn assemble(gate: &Gate, opened: Opened) -> Result<Parts, Error> {
     let config = &setup.config;
     let history = History::start(Arc::new(Real), Arc::new(SystemClock), config.data_dir.join("history"))?;
     let past = StatsHistory::new(history.clone(), Arc::new(SystemClock), config.history.slow);
-    node.configure_scripts(config.scripts);
+    node.scripts().configure(config.scripts);
     let mut kv =
         Kv::with_options(node.clone(), config.service, Some(past), config.resp.quorum_timeout, config.watch);
     kv.redis = opened.redis.clone().map(|process| process as _);

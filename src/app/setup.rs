@@ -5,8 +5,8 @@ use std::sync::Arc;
 use crate::config::{
     Config, Extras, Listeners, Loaded, RedisServer, available_cores, fit_listeners, raise_open_files,
 };
+use crate::directory::Notes;
 use crate::disk::Real;
-use crate::raft::Notes;
 use crate::sizing::{Load, Sizing};
 
 #[derive(Clone)]

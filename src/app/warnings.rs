@@ -46,7 +46,8 @@ pub(super) fn report(setup: &Setup, node: &Node, kv: &Kv) {
 
 fn report_sizes(setup: &Setup, node: &Node) {
     let sizing = setup.sizing();
-    let sizes = sized_values(&sizing, &node.load()).map(|(name, value)| format!("{name}={value}")).join(" ");
+    let sizes =
+        sized_values(&sizing, &node.memory().load()).map(|(name, value)| format!("{name}={value}")).join(" ");
     tracing::info!(
         container_bytes = sizing.container_bytes,
         disk_bytes = sizing.disk_bytes,
@@ -138,12 +139,14 @@ fn report_limits(Setup { config, extras, redis, .. }: &Setup, node: &Node) {
     let has_other_limits = (store.max_bytes, store.max_keys) != (seed.max_bytes, seed.max_keys);
     if redis.is_none()
         && extras.settings_file.is_none()
-        && (has_other_limits || has_other_value_limit || node.eviction_policy() != extras.raft.policy)
+        && (has_other_limits
+            || has_other_value_limit
+            || node.readings().eviction_policy() != extras.raft.policy)
     {
         tracing::warn!(
             max_bytes = store.max_bytes,
             max_keys = store.max_keys,
-            eviction = node.eviction_policy().name(),
+            eviction = node.readings().eviction_policy().name(),
             max_value_bytes = store.max_value_bytes,
             "store.* in the configuration differs from the cluster settings, which apply; store.* only seeds a new cluster"
         );
@@ -156,10 +159,13 @@ fn report_limits(Setup { config, extras, redis, .. }: &Setup, node: &Node) {
             limit_bytes = limit,
             "memory is limited by a control group, and store.max_bytes is not set"
         );
-    } else if !node.is_cache() && node.eviction_policy() != Policy::NoEviction && store.max_bytes > most / 2 {
+    } else if !node.readings().is_cache()
+        && node.readings().eviction_policy() != Policy::NoEviction
+        && store.max_bytes > most / 2
+    {
         tracing::warn!("a full container rejects writes: {}", Level::CEILING.requirement("evicting instead"));
     }
-    if store.max_bytes > most && !node.is_cache() {
+    if store.max_bytes > most && !node.readings().is_cache() {
         tracing::warn!(
             limit_bytes = limit,
             max_bytes = store.max_bytes,

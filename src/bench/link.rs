@@ -18,8 +18,8 @@ use super::answer::{Answer, MAX_HEAD_BYTES, Malformed, Parser};
 use super::redis;
 use crate::boxed::spawn_blocking;
 use crate::client::Scanner;
+use crate::directory::ADMIN_SOCKET;
 use crate::disk::connect_at;
-use crate::raft::ADMIN_SOCKET;
 
 /// How long a connection may take to open.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);

@@ -15,7 +15,7 @@ use super::link::{Link, Protocol};
 use crate::auth::Hidden;
 use crate::boxed::join_all;
 use crate::client::{Cmd, InvalidTls, REDIS_PORT, TlsFiles, cmd};
-use crate::raft::ADMIN_SOCKET;
+use crate::directory::ADMIN_SOCKET;
 use crate::text::redact;
 
 /// Time between two attempts to reach the servers that are down.

@@ -9,7 +9,7 @@ use super::notify;
 use super::protocol::{Failure, Output};
 use super::spec::Plan;
 use crate::model::code::Code;
-use crate::model::{Level, Mutation};
+use crate::model::{Feature, Mutation};
 use crate::store::View;
 
 /// Checks the feature level, and the rights to the declared keys. Returns whether one of them is empty or overlong.
@@ -71,7 +71,7 @@ pub(super) fn dispatch_in_script(
         // A write is neither a hit nor a miss.
         view.lookups = lookups;
     }
-    if view.level() >= Level::TAGS {
+    if view.level().has(Feature::ScriptStats) {
         leader.called.add(call.spec.name, result.is_err(), begun.elapsed());
     }
     result

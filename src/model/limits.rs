@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::Level;
+use super::feature::Feature;
 
 /// A write that is delayed for this long runs only if its client is still connected. After a shorter delay, a closed
 /// connection more likely belongs to a client that wants no reply than to one that has timed out.
@@ -103,7 +104,7 @@ pub(crate) fn key_too_large(length: usize) -> String {
 
 impl Level {
     pub(crate) fn max_key_bytes(self) -> usize {
-        if self < Level::LONG_KEYS { MAX_KEY_BYTES } else { MAX_LONG_KEY_BYTES }
+        if self.has(Feature::LongKeys) { MAX_LONG_KEY_BYTES } else { MAX_KEY_BYTES }
     }
 
     /// Whether a store can have this key. A short one needs no look at the level.
@@ -114,7 +115,7 @@ impl Level {
 
     /// The highest value of the setting `max_value_bytes`.
     pub(crate) fn max_value_bytes(self) -> u64 {
-        if self < Level::LONG_VALUES { MAX_VALUE_BYTES } else { MAX_LONG_VALUE_BYTES }
+        if self.has(Feature::LongValues) { MAX_LONG_VALUE_BYTES } else { MAX_VALUE_BYTES }
     }
 
     /// The longest hash field together with its value.
@@ -124,6 +125,6 @@ impl Level {
 
     /// The most bytes of the commands that a client sends to a round: a full request, with the lengths of its words.
     pub(crate) fn max_batch_bytes(self) -> usize {
-        MAX_ROUND_BYTES + if self < Level::LONG_VALUES { 0 } else { MAX_RESULT_BYTES }
+        MAX_ROUND_BYTES + if self.has(Feature::LongValues) { MAX_RESULT_BYTES } else { 0 }
     }
 }

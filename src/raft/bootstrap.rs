@@ -22,12 +22,14 @@ use std::time::Duration;
 use tokio::sync::OnceCell;
 use tokio::time::{Instant, sleep};
 
-use super::error::{ClusterError, OpenError};
-use super::member::Member;
+use super::error::ClusterError;
 use crate::boxed::{join_all, spawn_blocking};
+use crate::directory::OpenError;
+use crate::directory::{Directory, GivenPromise};
+use crate::member::Member;
 use crate::model::Level;
 use crate::raft::Transport;
-use crate::raft::datadir::{Beginning, Directory, GivenPromise};
+use crate::raft::datadir::Beginning;
 use crate::raft::peer::message::{
     Hello, HelloReply, Join, Joined, PeerRequest, PeerResponse, Promise, Promised,
 };

@@ -34,7 +34,6 @@ mod datadir;
 mod error;
 mod inbound;
 mod log;
-mod member;
 mod node;
 mod options;
 mod outbound;
@@ -51,13 +50,12 @@ pub use apply::{Gone, Noted, Removals};
 pub use cluster::{Cluster, MemberStatus};
 pub(crate) use cluster::{Latencies, Latency};
 pub use config::{Config, PeerConfig, SnapshotConfig, TlsFiles};
-pub use datadir::{ADMIN_SOCKET, Restored, check_files, recover, restore};
 pub(crate) use datadir::{
-    Created, FIRST_NODE, Moment, Notes, Past, PastError, REDIS_RECORD, Rebuilt, Seed, StoppedNode,
-    check_identity, find_backup, is_first_start, original_cluster, recover_shard, restore_shard,
+    Created, Moment, Past, PastError, Rebuilt, Seed, StoppedNode, check_identity, find_backup,
+    is_first_start, original_cluster, recover_shard, restore_shard,
 };
-pub use error::{AdminError, ClusterError, Failure, OpenError, ReadError, Retired, WriteError};
-pub use member::check_address;
+pub use datadir::{Restored, check_files, recover, restore};
+pub use error::{AdminError, ClusterError, Failure, ReadError, WriteError};
 pub use node::{Backup, Consistency, Node, Read};
 pub use options::{Cooperative, Lifetimes, Options, Pause, Restore, YieldPolicy};
 pub(crate) use options::{Extras, UndoWindow, run_long};
@@ -70,6 +68,8 @@ pub(crate) use proposal::{Liveness, WriteOptions, gather};
 pub(crate) use status::Saves;
 pub use status::{Compaction, Figures, LeaderFigures, Status, StoreStatus, Taken};
 
+pub use crate::directory::{ADMIN_SOCKET, OpenError, Retired};
+pub use crate::member::check_address;
 pub(crate) use crate::store::{
     AccountTotals, Assembler, ClassStats, Collection, Events, Fault, KeyScan, Permit, Stored, Stream, Value,
     View, parts,

@@ -9,8 +9,8 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::Xxh3;
 
+use crate::directory::REDIS_RECORD;
 use crate::disk::{self, Disk, SharedDisk};
-use crate::raft::REDIS_RECORD;
 use crate::rdb::Dialect;
 use crate::snapshot::DataVersion;
 use crate::store::Store;

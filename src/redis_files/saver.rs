@@ -110,7 +110,7 @@ impl Saver {
         kinds: &[RedisFile],
         is_append_only: bool,
     ) -> Result<(), String> {
-        self.node.prepare_last_dump().await;
+        self.node.dumps().prepare_last_dump().await;
         let mut result = Ok(());
         for &kind in kinds {
             result = result.and(self.run(Job { kind, is_append_only, is_last: true }, None).await);
@@ -157,7 +157,7 @@ impl Saver {
 
     pub(crate) fn unsaved_changes(&self, kind: RedisFile) -> u64 {
         let saved = self.status(kind).lock().version;
-        self.node.data_version().changes_since(saved)
+        self.node.dumps().data_version().changes_since(saved)
     }
 
     pub(crate) fn saves(&self) -> Saves {
@@ -187,7 +187,7 @@ impl Saver {
             saver.write(job, contents)
         };
         let result = match caught_up {
-            Ok(()) => self.node.read_live(write).await,
+            Ok(()) => self.node.dumps().read_live(write).await,
             failed => failed,
         };
         let result =
@@ -218,11 +218,13 @@ impl Saver {
             return Ok(());
         }
         let drafts = Drafts::create(&self.folder, job.kind, head)?;
-        let warning = drafts.rdb().write_rdb(contents, dialect, self.node.clock_offset(), &|bytes| {
-            self.admit(job, parent(head), bytes)
-        })?;
+        let warning =
+            drafts.rdb().write_rdb(contents, dialect, self.node.dumps().clock_offset(), &|bytes| {
+                self.admit(job, parent(head), bytes)
+            })?;
         // After a power cut the node starts from its log, so that must have all that the files have.
-        if !Handle::current().block_on(self.node.sync_log(self.node.status().node.0, Instant::now())) {
+        if !Handle::current().block_on(self.node.peers().sync_log(self.node.status().node.0, Instant::now()))
+        {
             return Err(io::Error::other("the log cannot be synced"));
         }
         observe(&self.node, &mut record);
@@ -250,13 +252,13 @@ impl Saver {
         if !self.folder.disk.is_same_device(directory, &self.folder.data_dir)? {
             return Ok(());
         }
-        if self.node.lacks_memory_for_files() {
+        if self.node.memory().lacks_memory_for_files() {
             return Err(io::Error::new(
                 ErrorKind::OutOfMemory,
                 "files on a tmpfs count as memory, and the container has none left",
             ));
         }
-        if self.folder.disk.space(directory)?.free_bytes < bytes + self.node.needed_disk_bytes() {
+        if self.folder.disk.space(directory)?.free_bytes < bytes + self.node.dumps().needed_disk_bytes() {
             return Err(io::Error::new(
                 ErrorKind::StorageFull,
                 "the log needs the rest of the free disk space",

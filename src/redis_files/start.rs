@@ -18,8 +18,9 @@ use super::survey::{ReadStore, Survey, compare, earlier_file, recorded};
 use crate::clock::{Clock, SystemClock};
 use crate::commands::offline::Offline;
 use crate::config::StartFrom;
+use crate::directory::REDIS_RECORD;
 use crate::model::{ClockOffset, Level, RegistryChange, SettingsChange, Timestamp};
-use crate::raft::{Node, OpenError, REDIS_RECORD, Restore, Seed, StoppedNode, find_backup};
+use crate::raft::{Node, OpenError, Restore, Seed, StoppedNode, find_backup};
 use crate::service::RedisFile;
 use crate::snapshot::{DataVersion, LiveContents};
 use crate::store::Store;
@@ -148,7 +149,7 @@ impl Start {
         if !is_member {
             self.pass_over(surveyed, &mut record);
         } else if compare(folder, &record, selected) == Files::Foreign {
-            node.note_foreign_files();
+            node.peers().note_foreign_files();
         }
         record.sets.retain(|set| folder.flags().names.contains(&set.place));
         record.flags = Some(folder.flags());
@@ -317,8 +318,8 @@ impl Start {
         let file = self.folder.head(kind).display();
         let state = recorded(&self.folder, record, kind).and_then(|set| set.state.as_ref());
         let Some(saved) = state.map(|state| state.version) else { return Ok(()) };
-        let changes = node.data_version().changes_since(saved);
-        if saved.is_after(node.data_version()) {
+        let changes = node.dumps().data_version().changes_since(saved);
+        if saved.is_after(node.dumps().data_version()) {
             if self.choice != Some(StartFrom::Store) {
                 return Err(
                     self.inconsistent(format!("the store lacks {changes} changes that {file} has. {CHOOSE}"))

@@ -3,7 +3,7 @@
 use super::config::Config;
 use super::error::Error;
 use crate::boxed::boxed;
-use crate::model::{Database, Level};
+use crate::model::{Database, Feature, Level};
 use crate::raft::{Consistency, Node};
 
 /// Checks of the feature level.
@@ -13,9 +13,19 @@ pub(crate) struct Levels {
 }
 
 impl Levels {
+    /// Whether the cluster is below the latest level, as far as this node has applied.
+    pub(crate) fn is_legacy(&self) -> bool {
+        self.node.level() < Level::LATEST
+    }
+
+    /// Fails unless the cluster has the feature. `subject` names what needs it.
+    pub(crate) async fn require(&self, feature: Feature, subject: &str) -> Result<(), Error> {
+        self.require_level(feature.since(), subject).await
+    }
+
     /// Fails unless the cluster has collections and databases. `subject` names what needs them.
     pub(crate) async fn require_types(&self, subject: &str) -> Result<(), Error> {
-        self.require_level(Level::TYPES, subject).await
+        self.require(Feature::Collections, subject).await
     }
 
     pub(crate) async fn require_level(&self, level: Level, subject: &str) -> Result<(), Error> {

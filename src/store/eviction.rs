@@ -22,7 +22,7 @@ use super::hash::words;
 use super::level::{EVICT_STEPS, WEIGHT_UNIT};
 use super::limits::Need;
 use super::state::Store;
-use crate::model::{Ceiling, Class, Eviction, Key, Level, Policy, Reason, Touch};
+use crate::model::{Ceiling, Class, Eviction, Feature, Key, Policy, Reason, Touch};
 use crate::store::keyspace::{Keyspace, Place, Totals, cost_of};
 
 impl Store {
@@ -60,7 +60,7 @@ impl Store {
     pub(crate) fn is_cache(&self) -> bool {
         self.settings.max_bytes > 0
             && self.settings.eviction != Eviction::NoEviction
-            && self.level >= Level::CEILING
+            && self.level.has(Feature::Ceiling)
     }
 
     /// Whether the policy lets any key of the class `highest` or a lower one go.

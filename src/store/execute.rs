@@ -18,8 +18,8 @@ use super::transaction::is_use;
 use super::verdict::Verdict;
 use super::write::Target;
 use crate::model::{
-    Command, Database, Denial, Key, Level, Outcome, Query, Reason, Settings, ShardId, Timestamp, Transaction,
-    Version,
+    Command, Database, Denial, Feature, Key, Outcome, Query, Reason, Settings, ShardId, Timestamp,
+    Transaction, Version,
 };
 use crate::store::keyspace::{Totals, WINDOW, cost_of};
 use crate::store::transaction::{Current, Decision, decide};
@@ -57,7 +57,7 @@ impl Store {
                     let before = self.databases.totals();
                     let outcome = self.carry_out(command, Some(transaction), effects);
                     self.assert_within_limits(before);
-                    if self.level >= Level::TYPES {
+                    if self.level.has(Feature::SingleKeyGuards) {
                         self.guard.disarm(&mut self.databases);
                     }
                     outcome
@@ -174,8 +174,9 @@ impl Store {
         let decision = decide(command, record.map(Current::from), self.now, self.settings.max_value_bytes);
         match decision.expect("the command is about a key") {
             Decision::Leave(outcome) => {
-                if let Some(place) =
-                    target.found.filter(|_| self.level >= Level::CLASSES && is_use(command, outcome))
+                if let Some(place) = target
+                    .found
+                    .filter(|_| self.level.has(Feature::UseWithoutChange) && is_use(command, outcome))
                 {
                     self.refresh(place, effects);
                 }
@@ -230,7 +231,7 @@ impl Store {
         totals.add(new_cost);
         let need = Need::over(totals, self.limits(&self.settings));
         // Below level 4 a pipeline protects all its keys, and so can run out of victims.
-        let others = if self.level < Level::TYPES { &transaction.commands[..] } else { &[] };
+        let others = if self.level.has(Feature::SingleKeyGuards) { &[] } else { &transaction.commands[..] };
         let protected = others.iter().filter_map(Command::key).chain([key]);
         !need.is_some() || self.make_room(need, protected, self.settings.eviction, effects)
     }

@@ -2,7 +2,7 @@
 
 use super::accounts::AccountTotals;
 use super::hash::{StateHash, words};
-use crate::model::{Level, Settings, Timestamp};
+use crate::model::{Feature, Level, Settings, Timestamp};
 
 /// Everything replicated that is not an entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -62,7 +62,7 @@ impl Globals {
             self.bytes,
             settings.voters,
         ];
-        if self.level < Level::ACCOUNTS {
+        if !self.level.has(Feature::Accounts) {
             return words(first);
         }
         let mut all = [0; 20];

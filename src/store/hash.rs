@@ -13,7 +13,7 @@ use std::fmt;
 
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
-use crate::model::{Database, Key, Kind, Level, Slot, Timestamp};
+use crate::model::{Database, Feature, Key, Kind, Level, Slot, Timestamp};
 
 /// A string of this length is long. Replicas must agree on both sizes.
 pub(super) const LONG_STRING_BYTES: usize = 16 << 10;
@@ -83,8 +83,12 @@ impl Sum {
     pub(super) fn at(self, level: Level, database: Database) -> u64 {
         // The factor is odd, so it loses no bit. That of database 0 is 1.
         let factor = u64::from(database.number()).wrapping_mul(0x9e37_79b9_7f4a_7c16).wrapping_add(1);
-        let blocks = if level < Level::CLASSES { 0 } else { self.blocks };
-        if level < Level::TAGS { self.bound } else { self.free.wrapping_add(blocks).wrapping_mul(factor) }
+        let blocks = if level.has(Feature::BlockHashes) { self.blocks } else { 0 };
+        if level.has(Feature::DatabaseSwaps) {
+            self.free.wrapping_add(blocks).wrapping_mul(factor)
+        } else {
+            self.bound
+        }
     }
 }
 
@@ -116,7 +120,7 @@ pub(crate) fn value_hash(value: &[u8]) -> u64 {
 
 /// Whether a string of this length hashes as its blocks, so that a splice can change it in place.
 pub(super) fn has_blocks(level: Level, length: usize) -> bool {
-    level >= Level::CLASSES && length >= LONG_STRING_BYTES
+    level.has(Feature::BlockHashes) && length >= LONG_STRING_BYTES
 }
 
 /// The value's part of [`content_hash`] for a string that [has blocks](has_blocks).

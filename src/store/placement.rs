@@ -10,7 +10,7 @@
 
 use super::level::PURGE_SLOTS;
 use super::state::Store;
-use crate::model::{Database, Level, Rules, ShardState, Slot};
+use crate::model::{Database, Feature, Rules, ShardState, Slot};
 
 /// Slots that a count visits under one hold of the lock.
 const COUNT_SLOTS: u32 = 4_096;
@@ -39,7 +39,7 @@ impl Store {
         let (rules, from) = state.recount.take().unwrap_or_else(|| (state.catalog.rules.clone(), Slot(0)));
         let start = first_difference(&state.counted, &rules, from);
         // Lower levels keep their steps, so that their logs replay to the same state.
-        let step = if self.level < Level::CLASSES { Store::places } else { Store::taken_places };
+        let step = if self.level.has(Feature::SparseRecounts) { Store::taken_places } else { Store::places };
         let (places, next) = start.map(|start| step(self, start, PURGE_SLOTS)).unwrap_or_default();
         places.into_iter().for_each(|place| self.databases[place.database].recount(place.address, &rules));
         match next {

@@ -20,7 +20,7 @@ use super::swap::swapped_keys;
 use super::view::{Basis, Entry, Fault, Source, Space, Stored, Value, View, excess};
 use super::write::Target;
 use crate::model::{
-    Base, Class, Database, Edit, Eviction, Key, Kind, Level, Mutation, Patch, Principal, Reason,
+    Base, Class, Database, Edit, Eviction, Feature, Key, Kind, Mutation, Patch, Principal, Reason,
     RegistryChange, Round, Timestamp, Touch,
 };
 use crate::store::collection::Collection;
@@ -150,7 +150,7 @@ impl Store {
             return false;
         }
         self.begin_entry(at, touches);
-        if self.level >= Level::CLASSES {
+        if self.level.has(Feature::OverlappingRounds) {
             Arc::make_mut(&mut self.registry).rounds += 1;
         }
         let limits = self.limits(&self.settings);

@@ -21,7 +21,7 @@ use super::view::Stored;
 use crate::model::codec::decode_import;
 use crate::model::limits::{MAX_DEADLINE_MS, MAX_RESULT_BYTES};
 use crate::model::{
-    Attempt, Catalog, Database, Edit, Import, Imported, Key, Kind, Level, Operation, Outcome, Patch,
+    Attempt, Catalog, Database, Edit, Feature, Import, Imported, Key, Kind, Operation, Outcome, Patch,
     RegistryChange, ShardId, ShardState, Slot, SlotRange, SlotSet, Timestamp, Transfer, Version,
     shift_deadlines,
 };
@@ -47,7 +47,7 @@ impl Store {
             return Outcome::Configured;
         }
         if let Operation::Registry(change) = operation
-            && (self.shard().is_none() && self.level >= Level::CLASSES)
+            && (self.shard().is_none() && self.level.has(Feature::RegistryOperations))
         {
             return self.change_registry(change);
         }
@@ -98,7 +98,7 @@ impl Store {
         let applies = match change {
             RegistryChange::Libraries(change) => change.base == self.registry.libraries().hash(),
             RegistryChange::EvictionRules { base, .. } => {
-                *base == self.registry.eviction_hash() && self.level >= Level::CLASSES
+                *base == self.registry.eviction_hash() && self.level.has(Feature::EvictionRules)
             }
             _ => true,
         };
@@ -219,7 +219,7 @@ impl Store {
         // A staged key stays even if its deadline has passed.
         let mut found = self.databases.find(hash, key);
         if let Imported::Tail(_) | Imported::Unpack = content {
-            let place = found.filter(|_| self.level >= Level::LONG_VALUES).ok_or(Outcome::Aborted)?;
+            let place = found.filter(|_| self.level.has(Feature::LongValues)).ok_or(Outcome::Aborted)?;
             return self.continue_long(import, place, effects);
         }
         let is_continued = matches!(content, Imported::Part { is_first: false, .. } | Imported::FieldTtls(_));
@@ -237,7 +237,7 @@ impl Store {
             Imported::Absent | Imported::Tail(_) | Imported::Unpack => return Ok(()),
             Imported::String(value) => (Payload::of_string(value), value.len()),
             Imported::Part { kind, elements, .. } => part(*kind, &|old| old.appending(elements.clone()))?,
-            Imported::FieldTtls(_) if self.level < Level::TAGS => return Err(Outcome::Aborted),
+            Imported::FieldTtls(_) if !self.level.has(Feature::FieldTtls) => return Err(Outcome::Aborted),
             Imported::FieldTtls(ttls) => part(Kind::Hash, &|_| {
                 Edit::Expire(shift_deadlines(ttls, |ttl| self.now.0.saturating_add(ttl.0)))
             })?,

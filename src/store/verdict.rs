@@ -3,7 +3,7 @@
 use super::effects::Effects;
 use super::limits::Need;
 use super::state::Store;
-use crate::model::{Check, Command, Database, FailedCheck, Level, Mode, Outcome, Transaction, Version};
+use crate::model::{Check, Command, Database, FailedCheck, Feature, Mode, Outcome, Transaction, Version};
 use crate::store::keyspace::{Totals, WINDOW, cost_of};
 use crate::store::transaction::{Current, Draft, Origin, Present, Stage, Staged, holds};
 
@@ -49,7 +49,7 @@ impl Store {
         }
         // The proposer may have known a higher limit, and the commands may be the parts of an MSET.
         let is_too_large = |command: &Command| command.exceeds(self.settings.max_value_bytes);
-        let rejects_all = transaction.mode == Mode::Multi && self.level >= Level::TAGS;
+        let rejects_all = transaction.mode == Mode::Multi && self.level.has(Feature::MultiSizeCheck);
         if rejects_all && transaction.commands.iter().any(is_too_large) {
             return Verdict::Refuse(Outcome::ValueTooLarge, None);
         }

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use crate::disk::{Disk, File, TEMPORARY};
+use crate::system::fill_random;
 
 use super::error::Error;
 use super::head::{Head, path_of};
@@ -132,7 +133,7 @@ fn fill(file: &dyn File, length: u64, may_go_on: &dyn Fn() -> bool) -> io::Resul
 fn random_id(path: &Path) -> Result<u64, Error> {
     loop {
         let mut bytes = [0; 8];
-        getrandom::fill(&mut bytes)
+        fill_random(&mut bytes)
             .map_err(|error| Error::io("generate an id for", path, io::Error::other(error.to_string())))?;
         let id = u64::from_le_bytes(bytes);
         if id != 0 {

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
-use parking_lot::{Condvar, Mutex};
+use parking_lot::Mutex;
 
 use super::config::Config;
 use super::error::Error;
@@ -15,6 +15,7 @@ use super::index::{Group, Place};
 use super::segment::Segment;
 use super::stats::{BATCH_BOUNDS, FSYNC_BOUNDS_US, Histogram, Span, Stats};
 use super::values::{Entry, LogId, Vote};
+use crate::system::Condvar;
 
 /// Written entries that wait for apply may exceed the cache by its size, or by this much. Apply reads further ones from disk.
 const MIN_UNAPPLIED_BYTES: usize = 4 << 20;
@@ -121,7 +122,7 @@ impl Shared {
             truncations: 0,
             torn_ends: u64::from(torn),
         };
-        Shared { config, inner: Mutex::new(inner), work: Condvar::new(), admitted_bytes: Arc::default() }
+        Shared { config, inner: Mutex::new(inner), work: Condvar::default(), admitted_bytes: Arc::default() }
     }
 
     /// Waits until the writer has work, or must end. Returns `false` after the timeout.

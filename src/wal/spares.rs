@@ -14,11 +14,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU8, AtomicU64, Ordering};
 use std::time::Duration;
 
-use parking_lot::{Condvar, Mutex, MutexGuard};
+use parking_lot::{Mutex, MutexGuard};
 
 use crate::clock::Stopwatch;
 use crate::disk::Disk;
 use crate::sizing::log_headroom_bytes;
+use crate::system::Condvar;
 
 use super::error::Error;
 use super::head::path_of;

@@ -14,9 +14,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use parking_lot::{Condvar, Mutex};
+use parking_lot::Mutex;
 
 use crate::clock::Stopwatch;
+use crate::system::Condvar;
 
 use super::error::Error;
 use super::index::Place;
@@ -58,7 +59,7 @@ impl Syncer {
             spares,
             last_result: Mutex::new(Ok(())),
             state: Mutex::default(),
-            changed: Condvar::new(),
+            changed: Condvar::default(),
         }
     }
 

@@ -13,6 +13,7 @@ use super::shared::Shared;
 use super::spares::Spares;
 use super::syncer::Syncer;
 use super::writer::Writer;
+use crate::system;
 
 /// Dropping this ends the threads that serve the writer.
 pub(super) struct Threads {
@@ -54,7 +55,7 @@ impl Threads {
         body: impl FnOnce(&Shared) + Send + 'static,
     ) -> Result<JoinHandle<()>, Error> {
         let shared = Arc::clone(&self.shared);
-        let spawned = thread::Builder::new().name(name.to_owned()).spawn(move || {
+        let spawned = system::spawn_thread(name, move || {
             if catch_unwind(AssertUnwindSafe(|| body(&shared))).is_err() {
                 // Callers would wait for ever otherwise.
                 shared.poison(&Error::invalid("a thread of the log panicked"));
@@ -75,5 +76,5 @@ impl Drop for Threads {
 
 /// A callback may drop the last handle of the log on one of its threads. That one cannot join itself, and ends later.
 fn join(handle: &mut Option<JoinHandle<()>>) -> bool {
-    handle.take_if(|handle| handle.thread().id() != thread::current().id()).map(JoinHandle::join).is_some()
+    handle.take_if(|handle| handle.thread().id() != thread::current().id()).map(system::join).is_some()
 }

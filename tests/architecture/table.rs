@@ -8,7 +8,7 @@ pub(crate) const LAYERS: &[Layer] = &[
     ("main", "cli"),
     (
         "lib",
-        "cli app config http resp ui grpc kubernetes net service raft store wal history http_client certificate clock model text disk auth telemetry shutdown",
+        "cli app config http resp ui grpc kubernetes net service raft store wal history http_client certificate clock model text disk auth telemetry shutdown system",
     ),
     (
         "cli",
@@ -16,13 +16,16 @@ pub(crate) const LAYERS: &[Layer] = &[
     ),
     (
         "app",
-        "redis_files import config http bucket resp ui grpc kubernetes net service raft snapshot commands store wal history certificate sizing allocator clock model text disk auth telemetry shutdown boxed",
+        "redis_files import config http bucket resp ui grpc kubernetes net service raft directory snapshot commands store wal history certificate sizing allocator clock model text disk auth telemetry shutdown boxed",
     ),
     // The dump and the append-only files of `redis-server`.
-    ("redis_files", "import config service raft snapshot commands rdb store wal clock model disk boxed"),
+    (
+        "redis_files",
+        "import config service raft directory snapshot commands rdb store wal clock model disk boxed",
+    ),
     // Tools that talk to servers. They take options and return reports: only `cli` prints.
-    ("import", "client raft snapshot bucket commands rdb store clock model disk"),
-    ("bench", "client raft clock text disk auth boxed"),
+    ("import", "client directory snapshot bucket commands rdb store clock model disk"),
+    ("bench", "client directory clock text disk auth boxed"),
     ("client", "certificate disk"),
     (
         "config",
@@ -43,8 +46,10 @@ pub(crate) const LAYERS: &[Layer] = &[
     ),
     (
         "raft",
-        "snapshot commands bucket store wal certificate sizing allocator clock model text disk telemetry shutdown boxed",
+        "directory snapshot commands bucket store wal certificate sizing allocator member clock model text disk telemetry shutdown boxed system",
     ),
+    // The data directory, apart from the contents of the log.
+    ("directory", "snapshot wal member model text disk system"),
     // The store in one file.
     ("snapshot", "bucket store wal sizing clock model disk"),
     // The Redis commands, as functions of a view of the keys.
@@ -54,7 +59,7 @@ pub(crate) const LAYERS: &[Layer] = &[
     // The deterministic core: values in, outcomes out. The allocator steers only defragmentation.
     ("store", "allocator model"),
     // Bytes and indexes: neither raft nor commands.
-    ("wal", "sizing clock disk telemetry"),
+    ("wal", "sizing clock disk telemetry system"),
     // Object stores and directories, as places for backups.
     ("bucket", "http_client certificate model text disk"),
     ("history", "clock model disk telemetry"),
@@ -64,13 +69,16 @@ pub(crate) const LAYERS: &[Layer] = &[
     // The sizes of files and buffers, as functions of the machine and the data.
     ("sizing", ""),
     ("allocator", ""),
-    ("clock", "model"),
+    ("member", ""),
+    ("clock", "model system"),
     ("auth", "model"),
     ("model", ""),
     ("text", "disk"),
     ("disk", ""),
     ("shutdown", ""),
-    ("boxed", ""),
+    ("boxed", "system"),
+    // Random ids and threads, which a simulation can replace.
+    ("system", ""),
     ("docs", ""),
 ];
 
@@ -109,7 +117,7 @@ pub(crate) const HOMES: &[Home] = &[
     Home { name: "futures_util", places: ANYWHERE },
     Home {
         name: "getrandom",
-        places: &["app/", "auth/", "cli/", "commands/", "raft/", "resp/", "service/", "telemetry/", "wal/"],
+        places: &["app/", "auth/", "cli/", "commands/", "resp/", "service/", "system/", "telemetry/"],
     },
     Home { name: "hashbrown", places: &["store/view/key_map.rs"] },
     Home { name: "hdrhistogram", places: &["bench/"] },
@@ -147,7 +155,7 @@ pub(crate) const HOMES: &[Home] = &[
     Home { name: "prometheus", places: &["telemetry/"] },
     Home { name: "prost", places: &["raft/inbound/", "raft/outbound/", "raft/peer/", "grpc/", "telemetry/"] },
     Home { name: "proxy_header", places: &["net/"] },
-    Home { name: "rand", places: &["bench/", "commands/"] },
+    Home { name: "rand", places: &["bench/", "commands/", "raft/types/", "system/"] },
     Home { name: "rand_distr", places: &["bench/"] },
     Home { name: "rcgen", places: &["cli/"] },
     Home { name: "rmp", places: &["commands/lua/", "model/", "raft/"] },
@@ -164,6 +172,7 @@ pub(crate) const HOMES: &[Home] = &[
             "bucket/",
             "cli/",
             "config/",
+            "directory/",
             "history/",
             "http/",
             "raft/",
@@ -179,6 +188,7 @@ pub(crate) const HOMES: &[Home] = &[
             "bucket/",
             "bench/",
             "cli/",
+            "directory/",
             "history/",
             "http/",
             "kubernetes/",

@@ -8,6 +8,7 @@ use crate::history::History;
 use crate::host::{Crash, Host, SYNC_US};
 use crate::logs::Logs;
 use crate::net::{FILTERED, Net, WHOLE, Way};
+use crate::quiet::spawn_blocking;
 use crate::random::Random;
 
 /// Hosts that found the cluster.
@@ -192,7 +193,7 @@ impl Chaos {
         host.set_election([300, 500, 500, 1_500][self.random.index(4)]);
         let (history, logs, number, image) =
             (self.history.clone(), self.logs.clone(), host.number, host.image());
-        tokio::task::spawn_blocking(move || logs.look(&history, number, &image));
+        spawn_blocking(move || logs.look(&history, number, &image));
         let down =
             if self.random.percent(50) { self.random.millis(1, 200) } else { self.random.millis(200, 3_000) };
         let (host, history) = (Arc::clone(host), self.history.clone());

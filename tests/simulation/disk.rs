@@ -33,6 +33,7 @@ pub(crate) struct SlowDisk {
 #[derive(Debug)]
 struct Arm {
     threads: Threads,
+    #[cfg_attr(replay, expect(dead_code, reason = "the thread pauses instead"))]
     waiting: mpsc::UnboundedSender<Waiting>,
     random: Mutex<Random>,
     /// Shortest and longest time of a sync, in microseconds.
@@ -97,6 +98,17 @@ impl Arm {
         }
         let (least, most) = *self.latency_us.lock();
         let latency = self.random.lock().micros(least, most);
+        self.wait(latency);
+    }
+
+    #[cfg(replay)]
+    fn wait(&self, latency: Duration) {
+        let freed = self.free.clone().cancelled_owned();
+        kvorum::replay::pause(async move { _ = tokio::time::timeout(latency, freed).await });
+    }
+
+    #[cfg(not(replay))]
+    fn wait(&self, latency: Duration) {
         let (done, wait) = std::sync::mpsc::channel();
         if self.waiting.send(Waiting { latency, done }).is_ok() {
             self.threads.wait(&wait);

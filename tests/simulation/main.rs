@@ -6,13 +6,12 @@
 //! tokio's paused clock, which jumps to the next timer when no task can run. `quiet` holds the clock while a
 //! thread of the log works.
 //!
-//! Replay: `KVORUM_SIM_SEED=17 cargo test --release --test simulation` runs one seed and prints its events.
-//! `KVORUM_SIM_SEEDS=200` sets the number of seeds, from `KVORUM_SIM_FIRST` (default 1) on.
+//! `KVORUM_SIM_SEED=17` runs one seed and prints its events. `KVORUM_SIM_SEEDS=200` sets the number of seeds,
+//! from `KVORUM_SIM_FIRST` (default 1) on.
 //!
-//! A seed determines faults, clients, delays and disks, but not everything. Raft draws its election timeouts
-//! from the system's randomness, tokio's `select!` its order, and the kernel decides when the log's thread
-//! wakes. So a failing seed usually fails again, but not always: replay it several times
-//! (`KVORUM_SIM_TIMES=20`).
+//! There are two builds. With `cargo test`, the kernel schedules the threads of the nodes, and ids, election
+//! timeouts and the order of `select!` are random. That finds races, but a failing seed may pass the next time
+//! (`KVORUM_SIM_TIMES=20` repeats it). With `cargo replay`, the seed determines all of these too.
 
 // `quiet` reads the state of threads from `/proc`.
 #![cfg(target_os = "linux")]
@@ -46,6 +45,8 @@ mod quiet;
 mod random;
 mod reading;
 mod redis;
+#[cfg(replay)]
+mod repeats;
 mod run;
 mod shards;
 mod slowness;
@@ -59,6 +60,9 @@ use run::{Report, Summary, Workload, run};
 
 /// Default number of seeds.
 const SEEDS: u64 = 24;
+
+/// The arguments of cargo that run this build.
+const COMMAND: &str = if cfg!(replay) { "replay" } else { "test --release --test simulation" };
 
 /// A seed that takes longer than this in real time hangs.
 const SEED_TIMEOUT: Duration = Duration::from_secs(180);
@@ -95,7 +99,8 @@ fn run_all(
                 let next = seeds.lock().expect("nobody fails under it").pop_front();
                 let Some(seed) = next else { return };
                 let begun = Instant::now();
-                let report = std::panic::catch_unwind(|| run(seed, workload));
+                // A thread of its own, so that no thread-local state comes from an earlier seed.
+                let report = std::thread::spawn(move || run(seed, workload)).join();
                 if sender.send((seed, report, begun.elapsed())).is_err() {
                     return;
                 }
@@ -123,7 +128,7 @@ fn run_seeds(test: &str, count: u64, workload: Workload) -> Summary {
     let mut total = Summary::default();
     let begun = Instant::now();
     run_all(seeds.into_iter(), workload, |seed, report, took| {
-        let Report { wrongs, notes, summary } = report;
+        let Report { wrongs, notes, summary, .. } = report;
         println!("seed {seed}: {summary} in {took:.1?}");
         total.ops += summary.ops;
         total.logins += summary.logins;
@@ -135,7 +140,7 @@ fn run_seeds(test: &str, count: u64, workload: Workload) -> Summary {
         for wrong in wrongs.iter().take(1) {
             let at = wrong.at.as_secs_f64();
             failed.push(format!(
-                "seed {seed}, at {at:.3} s: {}: {} (and {} more)\n  replay: KVORUM_SIM_SEED={seed} cargo test --release --test simulation {test}",
+                "seed {seed}, at {at:.3} s: {}: {} (and {} more)\n  replay: KVORUM_SIM_SEED={seed} cargo {COMMAND} {test}",
                 wrong.what,
                 wrong.seen,
                 wrongs.len() - 1

@@ -5,6 +5,10 @@
 //! take as long as some timer. So when no task can run, and before the clock moves, the runtime waits here
 //! until all those threads sleep. The kernel reports their state, and the product is not changed. A thread is
 //! known from its first use of the disk on.
+//!
+//! With `--cfg replay`, threads run only while the runtime waits for them, so nothing has to settle.
+
+#![cfg_attr(replay, allow(dead_code, reason = "only threads that run freely need to settle"))]
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -15,7 +19,11 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::Duration;
 
+#[cfg(replay)]
+pub(crate) use kvorum::replay::spawn_blocking;
 use parking_lot::Mutex;
+#[cfg(not(replay))]
+pub(crate) use tokio::task::spawn_blocking;
 
 /// With glibc's allocator, a thread can sleep on a lock that another test holds, and would count as idle.
 #[global_allocator]

@@ -17,7 +17,7 @@ use crate::host::{Host, World};
 use crate::logins::Visitor;
 use crate::logs::Logs;
 use crate::net::{Net, SHORT, WHOLE};
-use crate::quiet::{Release, Threads};
+use crate::quiet::{Release, Threads, spawn_blocking};
 use crate::random::Random;
 
 /// Clients that work at the same time.
@@ -46,6 +46,9 @@ pub(crate) struct Report {
     pub(crate) wrongs: Vec<Wrong>,
     pub(crate) notes: Vec<String>,
     pub(crate) summary: Summary,
+    /// Every operation of every client, with its response and its times.
+    #[cfg(replay)]
+    pub(crate) ops: Vec<crate::history::Op>,
 }
 
 /// How much happened.
@@ -89,15 +92,20 @@ pub(crate) fn run(seed: u64, workload: Workload) -> Report {
 /// Lets something happen in a world of its own.
 pub(crate) fn in_simulated_time<F: Future>(seed: u64, happens: impl FnOnce(World, Random) -> F) -> F::Output {
     let threads = Threads::default();
-    let settling = threads.clone();
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_time()
-        .start_paused(true)
-        .on_thread_park(move || settling.settle())
-        .build()
-        .expect("a runtime");
+    let mut builder = tokio::runtime::Builder::new_current_thread();
+    builder.enable_time().start_paused(true);
+    #[cfg(replay)]
+    builder.rng_seed(tokio::runtime::RngSeed::from_bytes(&seed.to_le_bytes()));
+    #[cfg(not(replay))]
+    builder.on_thread_park({
+        let threads = threads.clone();
+        move || threads.settle()
+    });
+    let runtime = builder.build().expect("a runtime");
     let _release = Release(threads.clone());
     runtime.block_on(async {
+        #[cfg(replay)]
+        kvorum::replay::begin(seed);
         let begin = Instant::now();
         let mut random = Random::new(seed);
         let world = World { net: Net::new(random.fork(1)), threads, history: History::new(begin), begin };
@@ -172,7 +180,13 @@ impl Simulation {
             simulated: self.world.begin.elapsed(),
         };
         self.hosts.iter().for_each(|host| host.crash(crate::host::Crash::Kill));
-        Report { wrongs: history.wrongs(), notes: history.notes(), summary }
+        Report {
+            wrongs: history.wrongs(),
+            notes: history.notes(),
+            summary,
+            #[cfg(replay)]
+            ops,
+        }
     }
 
     /// The founders start, in any order.
@@ -388,7 +402,7 @@ impl Simulation {
             host.stop().await;
             let (logs, history, number, image) =
                 (self.logs.clone(), self.world.history.clone(), host.number, host.image());
-            let looked = tokio::task::spawn_blocking(move || logs.look(&history, number, &image));
+            let looked = spawn_blocking(move || logs.look(&history, number, &image));
             looked.await.expect("logs are looked at");
         }
     }

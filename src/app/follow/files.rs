@@ -88,6 +88,6 @@ impl Followed {
         if failure.is_some() {
             self.retry_at = Instant::now() + RETRY_DELAY;
         }
-        self.node.set_unapplied(failure);
+        self.node.peers().set_unapplied(failure);
     }
 }

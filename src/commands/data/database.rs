@@ -3,7 +3,7 @@
 use crate::commands::protocol::{Failure, Output, Request};
 use crate::commands::spec::{Family, Plan, Shape, Spread, row};
 use crate::model::code::Code;
-use crate::model::{Command, Database, Level, Swap};
+use crate::model::{Command, Database, Feature, Level, Swap};
 use crate::store::View;
 
 #[rustfmt::skip]
@@ -39,7 +39,7 @@ fn plan_flush(request: &Request<'_>, plan: &mut Plan, is_first: bool) -> Result<
 }
 
 fn plan_flushall(request: &Request<'_>, plan: &mut Plan) -> Result<Option<Shape>, Failure> {
-    plan_flush(request, plan, plan.level < Level::TYPES)
+    plan_flush(request, plan, !plan.level.has(Feature::Databases))
 }
 
 fn plan_flushdb(request: &Request<'_>, plan: &mut Plan) -> Result<Option<Shape>, Failure> {

@@ -11,7 +11,7 @@
 use std::vec;
 
 use crate::commands::protocol::{Failure, Output};
-use crate::model::{Answer, Command, Condition, Found, Item, Level, Outcome, Query, Timestamp};
+use crate::model::{Answer, Command, Condition, Feature, Found, Item, Level, Outcome, Query, Timestamp};
 use crate::store::{Fault, View};
 
 /// Queries and commands of the store.
@@ -47,7 +47,7 @@ impl Plan {
     /// Narrows `Always` or `Present`, so that a command leaves a collection alone.
     pub(crate) fn on_string(&self, condition: Condition) -> Condition {
         match condition {
-            _ if self.level < Level::TYPES => condition,
+            _ if !self.level.has(Feature::Collections) => condition,
             Condition::Always => Condition::AbsentOrString,
             Condition::Present => Condition::String,
             _ => condition,

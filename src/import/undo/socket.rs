@@ -8,11 +8,11 @@ use std::time::Duration;
 
 use crate::client::{Cmd, ErrorKind, ErrorReply, Value, cmd, read_value};
 use crate::clock::Stopwatch;
+use crate::directory::ADMIN_SOCKET;
 use crate::disk::connect_at;
 use crate::import::error::Error;
 use crate::import::server::link::{text, tuple, words};
 use crate::model::{Database, Key, Victims};
-use crate::raft::ADMIN_SOCKET;
 
 /// The longest outage, and the longest silence of the node.
 const TIMEOUT: Duration = Duration::from_secs(60);

@@ -72,6 +72,7 @@ impl ForeignWrites {
         if state.senders.len() > MAX_SENDERS {
             *state = State::default();
         }
+        debug_assert!(term >= state.term, "a tag that a later term has closed stays closed");
         state.first_index.get_or_insert(index);
         state.term = term;
         for fence in tags.fences.iter().filter(|fence| fence.sender & FOREIGN_SENDER != 0) {

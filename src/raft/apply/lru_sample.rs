@@ -14,6 +14,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use parking_lot::Mutex;
 
 use crate::model::{Slot, Touch, Version};
+use crate::system::random_id;
 
 /// Most notes of one second.
 pub(crate) const SAMPLE_SIZE: usize = 4_096;
@@ -131,7 +132,7 @@ fn order(touch: &Touch) -> (Slot, Version) {
 /// which reads are sampled. Replicas need not agree on that.
 fn random_below(bound: u64) -> u64 {
     thread_local! {
-        static STATE: Cell<u64> = Cell::new(getrandom::u64().unwrap_or(0) | 1);
+        static STATE: Cell<u64> = Cell::new(random_id() as u64 | 1);
     }
     STATE.with(|state| {
         let mut x = state.get();

@@ -14,7 +14,7 @@ use parking_lot::Mutex;
 use tokio::time::{sleep, timeout};
 
 use super::replica::Replica;
-use crate::model::{Answer, Ceiling, Class, Command, Kind, Level, Operation, Query, Transaction, User};
+use crate::model::{Answer, Ceiling, Class, Command, Feature, Kind, Operation, Query, Transaction, User};
 use crate::sizing::{Capacity, Estimate, MemoryUse, Sizing};
 use crate::store::{Store, cost};
 
@@ -149,7 +149,7 @@ impl MemoryLimit {
     fn set_estimate(&self, lowest: Estimate, hard: Estimate, sizing: &Sizing) {
         let hard_max_bytes = Capacity::max_bytes(&sizing.hard().unwrap_or(*sizing));
         // Below that level, there is only one ceiling for all classes.
-        let bytes = match self.replica.level() < Level::LAST_RESORT {
+        let bytes = match !self.replica.level().has(Feature::LastResort) {
             true => hard.bytes.min(hard_max_bytes),
             false => lowest.bytes.min(Capacity::max_bytes(sizing)),
         };
@@ -199,7 +199,7 @@ impl MemoryLimit {
 
     /// The size at which `last` keys go, given the ceiling for normal keys.
     fn last_ceiling_bytes(&self, ceiling_bytes: u64) -> u64 {
-        if self.replica.level() < Level::LAST_RESORT {
+        if !self.replica.level().has(Feature::LastResort) {
             return ceiling_bytes;
         }
         let own = self.estimate();
@@ -242,7 +242,7 @@ impl MemoryLimit {
         let bytes = self.ceiling_bytes().filter(|ceiling| self.replica.readings.bytes() > *ceiling)?;
         let last_bytes = self.last_ceiling_bytes(bytes);
         let store = self.replica.read();
-        if self.replica.level() < Level::LAST_RESORT {
+        if !self.replica.level().has(Feature::LastResort) {
             return store.has_victims(Class::Last).then_some(Operation::Evict { max_bytes: below(bytes) });
         }
         let highest = if store.kept_bytes(Class::Normal) > last_bytes { Class::Last } else { Class::Normal };
@@ -370,7 +370,7 @@ impl MemoryLimit {
 
     /// The highest class of keys that these commands may displace.
     fn highest_victim_class<'a>(&self, mut commands: impl Iterator<Item = &'a Command>) -> Class {
-        if self.replica.level() < Level::LAST_RESORT {
+        if !self.replica.level().has(Feature::LastResort) {
             return Class::Last;
         }
         if !self.effective_limits().is_none_or(Ceiling::lets_last_keys_go) {

@@ -18,7 +18,7 @@ use tokio::sync::{Notify, oneshot};
 use super::transactions::Awaited;
 use crate::model::{FOREIGN_SENDER, Fence, Query, Tag, Tags};
 use crate::raft::Reply;
-use crate::raft::member::random_id;
+use crate::system::random_id;
 
 /// The outcome of a write, according to the log.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -24,6 +24,7 @@ use crate::raft::types::{
 use crate::sizing::MAX_SIDE_BUFFER_BYTES;
 use crate::snapshot::{self, Folder, Found, LiveContents, Meta, Progress, Receiving, Sending};
 use crate::store::Globals;
+use crate::system;
 use crate::telemetry::metrics::{Distribution, Histogram};
 
 /// Bucket bounds for the duration of a snapshot, in milliseconds.
@@ -190,7 +191,7 @@ impl Snapshots {
         let newest = self.current().and_then(|snapshot| snapshot.meta.last_log_id);
         let (Some(newest), folder) = (newest, self.0.folder.clone()) else { return };
         // No task waits for this. The end of the process may cut it off, because it changes nothing on disk.
-        drop(tokio::task::spawn_blocking(move || match folder.damaged_before(to_wal(&newest)) {
+        drop(system::spawn_blocking(move || match folder.damaged_before(to_wal(&newest)) {
             Ok(damaged) => damaged.iter().for_each(|error| {
                 tracing::error!(
                     %error,
@@ -215,7 +216,7 @@ impl Snapshots {
         let found = Found { path: file.path, last_log: to_wal(&last), bytes: file.bytes };
         let snapshots = self.clone();
         // The end of the process may cut it off, because it changes nothing on disk.
-        Some(tokio::task::spawn_blocking(move || {
+        Some(system::spawn_blocking(move || {
             let error = snapshots.0.folder.verify_again(&found).err();
             if snapshots.index() != Some(last.index) {
                 return;

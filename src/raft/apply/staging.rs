@@ -8,12 +8,13 @@
 
 use bytes::Bytes;
 use parking_lot::Mutex;
-use tokio::task::{JoinHandle, spawn_blocking};
+use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
 use super::entry::Prepared;
 use crate::model::codec::{Assembly, DecodeError, Part};
 use crate::raft::types::LogId;
+use crate::system::spawn_blocking;
 
 type Result = std::result::Result<Prepared, DecodeError>;
 

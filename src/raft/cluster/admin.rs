@@ -16,9 +16,9 @@ use tokio::time::{Duration, Instant, timeout};
 use super::latency::HUNG_DISK;
 use super::membership::Members;
 use crate::boxed::{boxed, join_all};
+use crate::member::Member;
 use crate::model::{Command, Level, Principal, Transaction};
 use crate::raft::ClusterError;
-use crate::raft::member::Member;
 use crate::raft::peer::CallError;
 use crate::raft::peer::message::{
     AdminReply, AdminRequest, AdminTask, Hello, Invite, Join, PeerRequest, PeerResponse,

@@ -17,12 +17,12 @@ use tokio::time::{Duration, Instant, timeout};
 use super::stop_grants::{StopGrants, StopRequest};
 use super::sync_latency::SyncLatency;
 use crate::boxed::{boxed, try_join_all};
+use crate::member::Member;
 use crate::model::Level;
 use crate::raft::ClusterError;
 use crate::raft::apply::{HashComparison, Raft, Replica};
 use crate::raft::config::FOUNDERS_MAX;
 use crate::raft::log::HardState;
-use crate::raft::member::Member;
 use crate::raft::peer::message::{
     ClientsHandler, Join, Joined, PeerRequest, PeerResponse, ProbeHandler, StatsSource,
 };

@@ -10,7 +10,7 @@ use tokio::time::{Duration, timeout};
 
 use super::membership::{Members, PRESENCE_TIMEOUT};
 use crate::boxed::join_all;
-use crate::raft::member::{Member, check_address};
+use crate::member::{Member, check_address};
 use crate::raft::peer::message::{MemberId, PeerResponse};
 
 /// Delay before a member that did not respond is greeted again.

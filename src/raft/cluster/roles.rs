@@ -9,8 +9,8 @@ use openraft::async_runtime::WatchReceiver;
 use openraft::{ChangeMembers, RaftMetrics};
 
 use super::membership::Members;
+use crate::member::Member;
 use crate::raft::ClusterError;
-use crate::raft::member::Member;
 use crate::raft::types::{StoredMembership, TypeConfig};
 
 impl Members {

@@ -15,12 +15,12 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use super::identity::{ADMIN_SOCKET, Directory, RECOVERY, REDIS_RECORD};
 use super::replay::Replay;
 use super::restore::{Created, Restored, Source, create};
 use crate::clock::Clock;
+use crate::directory::{ADMIN_SOCKET, Directory, RECOVERY, REDIS_RECORD};
 use crate::disk::Disk;
-use crate::raft::member::hex;
+use crate::member::hex;
 use crate::raft::{Lifetimes, OpenError, Restore};
 use crate::snapshot::{self, Folder};
 use crate::wal::{self, Identity};

@@ -10,15 +10,16 @@ use std::time::Duration;
 use bytes::Bytes;
 use openraft::EntryPayload;
 
-use super::identity::{Directory, GROUP};
 use super::replay::{LOG_READ_BYTES, Replay, Staged};
 use crate::allocator;
 use crate::clock::Stopwatch;
+use crate::directory::Directory;
 use crate::disk::Disk;
 use crate::model::codec::{self, DecodeError};
 use crate::model::{Command, Database, Mutation, Timestamp};
 use crate::raft::OpenError;
 use crate::raft::log::GroupLog;
+use crate::raft::types::GROUP;
 use crate::raft::types::from_record;
 use crate::sizing::resident_store_bytes;
 use crate::snapshot::{Folder, Found};

@@ -5,12 +5,13 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use super::identity::{Directory, GROUP};
 use crate::clock::SystemClock;
+use crate::directory::Directory;
 use crate::disk::{Disk, Lock};
 use crate::raft::apply::Applied;
 use crate::raft::log::GroupLog;
 use crate::raft::peer::{Secret, Tls};
+use crate::raft::types::GROUP;
 use crate::raft::types::{decode_membership, from_wal};
 use crate::raft::{OpenError, Options, PeerConfig, Restore};
 use crate::snapshot::{self, Folder, Found, Loaded};
@@ -121,7 +122,7 @@ pub(crate) fn recover_node(
         )));
     }
     if let Some((meta, _)) = &recovery.current {
-        directory.check_snapshot(meta, &recovery.applied.membership, &identity, &log)?;
+        directory.check_snapshot(meta, recovery.applied.membership.voter_ids(), &identity, &log)?;
     }
     // The first write to the directory follows.
     let open = |survey| Wal::open_surveyed(Arc::clone(&disk), &directory.wal(), identity, config, survey);

@@ -8,10 +8,11 @@ use bytes::Bytes;
 use openraft::EntryPayload;
 use parking_lot::RwLock;
 
-use super::identity::{Directory, GROUP};
+use crate::directory::Directory;
 use crate::model::codec::{self, Assembly, DecodeError, Stage};
 use crate::model::{Command, Database, LogEntry, Mutation, Reason, Round, Timestamp};
 use crate::raft::OpenError;
+use crate::raft::types::GROUP;
 use crate::raft::types::{StoredMembership, decode_membership, encode_membership, from_record, from_wal};
 use crate::snapshot::{self, DataVersion, Folder, Loaded, Progress};
 use crate::store::{Effects, Prebuilt, Store};
@@ -91,7 +92,12 @@ impl Replay {
         let meta = loaded.as_ref().map(|loaded| loaded.meta.clone());
         let replay = Replay::new(loaded)?;
         if let Some(meta) = &meta {
-            directory.check_snapshot(meta, &replay.membership, identity, &survey.state(GROUP.0))?;
+            directory.check_snapshot(
+                meta,
+                replay.membership.voter_ids(),
+                identity,
+                &survey.state(GROUP.0),
+            )?;
         }
         replay.with_log(directory, survey)
     }

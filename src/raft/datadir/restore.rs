@@ -22,16 +22,18 @@ use std::sync::{Arc, mpsc};
 use bytes::Bytes;
 use openraft::Membership;
 
-use super::identity::{ADMIN_SOCKET, Directory, GROUP};
 use crate::bucket::{self, Location};
 use crate::clock::Clock;
+use crate::directory::{ADMIN_SOCKET, Directory};
 use crate::disk::Disk;
+use crate::member::Member;
 use crate::model::{Level, ShardId};
 use crate::raft::log::GroupLog;
-use crate::raft::member::{Member, random_id};
+use crate::raft::types::GROUP;
 use crate::raft::types::encode_membership;
 use crate::raft::{Lifetimes, OpenError, Restore};
 use crate::snapshot::{self, AdminPassword, Change, Deadlines, Folder, Rewrite};
+use crate::system::random_id;
 use crate::wal::{self, Durability, Identity, LogId, Vote, Wal};
 
 /// A restore adds this number to the revision and to every version.
@@ -166,23 +168,6 @@ pub(crate) fn original_cluster(disk: &Arc<dyn Disk>, data_dir: &Path) -> Option<
     let revision = snapshot::verify(&**disk, &newest.path).ok()?.globals.revision;
     let is_first = snapshot::has_shard(&**disk, &newest.path, ShardId::FIRST).ok()?;
     (revision < REVISION_STEP && is_first).then_some(cluster)
-}
-
-impl Directory {
-    /// Removes the leftovers of a restore that is no longer wanted: the cluster exists already, and this node
-    /// joins it.
-    pub(super) fn abandon_restore(&self) -> Result<(), OpenError> {
-        if !self.is_being_restored()? {
-            return Ok(());
-        }
-        self.begin_restore()?;
-        for directory in [self.wal(), self.snapshots()] {
-            if self.disk().exists(&directory).map_err(|error| OpenError::io(&directory, error))? {
-                self.disk().sync_dir(&directory).map_err(|error| OpenError::io(&directory, error))?;
-            }
-        }
-        self.finish_restore()
-    }
 }
 
 fn expect_empty(directory: &Directory) -> Result<(), OpenError> {

@@ -11,17 +11,18 @@ use std::io::ErrorKind;
 use std::path::Path;
 use std::sync::Arc;
 
-use super::identity::{Directory, REDIS_RECORD};
 use super::replay::Replay;
 use super::restore::REVISION_STEP;
-use super::retirement::KEPT_IN_PLACE;
 use super::time_note::noted;
+use crate::directory::KEPT_IN_PLACE;
+use crate::directory::{Directory, REDIS_RECORD};
 use crate::disk::{Disk, Lock};
+use crate::member::hex;
 use crate::model::Timestamp;
-use crate::raft::member::{hex, random_id};
 use crate::raft::{Lifetimes, OpenError, Restore};
 use crate::snapshot::{DataVersion, Folder};
 use crate::store::Store;
+use crate::system::random_id;
 use crate::wal;
 
 /// The suffix lets `kvorum restore` ignore a leftover.

@@ -24,17 +24,15 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::time::MissedTickBehavior;
 
-use super::identity::{Directory, FORMAT};
 use crate::boxed::spawn_blocking;
+use crate::directory::{Directory, FORMAT, TIME};
+use crate::member::hex;
 use crate::model::Timestamp;
 use crate::raft::apply::Replica;
-use crate::raft::member::hex;
 use crate::raft::time::ClusterTime;
 
 /// How far time moves on between two notes.
 const NOTE_INTERVAL: Duration = Duration::from_secs(10);
-
-pub(super) const TIME: &str = "time.json";
 
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]

@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 
 use super::election_timer::ElectionTimer;
 use super::grants::Grants;
-use crate::raft::member::Member;
+use crate::member::Member;
 use crate::raft::types::{LogId, StoredMembership, Vote};
 
 /// The last vote, the membership in force, and the highest commit index that this node knows.

@@ -5,45 +5,58 @@ use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
 
+use super::group::Group;
 use super::handle::Node;
 use crate::model::{Position, Timestamp};
 use crate::raft::apply::{Compacted, FeedReader};
 use crate::store::Events;
 
+/// The events that this node has applied.
+#[derive(Clone, Copy)]
+pub(crate) struct EventFeed<'a> {
+    group: &'a Group,
+}
+
 impl Node {
+    pub(crate) fn feed(&self) -> EventFeed<'_> {
+        EventFeed { group: &self.group }
+    }
+}
+
+impl EventFeed<'_> {
     /// The position after the last entry that this node has applied.
-    pub(crate) fn feed_end(&self) -> Position {
-        Position::before(self.host.identity.cluster, self.group.replica.feed.end())
+    pub(crate) fn end(self) -> Position {
+        Position::before(self.group.host.identity.cluster, self.group.replica.feed.end())
     }
 
     /// A reader of the events after `position`, which waits only for keys with `prefix`.
-    pub(crate) fn feed_reader(&self, prefix: Bytes, position: Position) -> FeedReader {
+    pub(crate) fn reader(self, prefix: Bytes, position: Position) -> FeedReader {
         FeedReader::new(Arc::clone(&self.group.replica.feed), prefix, position)
     }
 
     /// Moves `index` to the next entry with events and returns them, or else to the end of the feed.
-    pub(crate) fn feed_seek(&self, index: &mut u64) -> Result<Option<Arc<Events>>, Compacted> {
+    pub(crate) fn seek(self, index: &mut u64) -> Result<Option<Arc<Events>>, Compacted> {
         self.group.replica.feed.seek(index)
     }
 
     /// The first index of the feed whose entry is later than `time`.
-    pub(crate) fn feed_since(&self, time: Timestamp) -> u64 {
+    pub(crate) fn since(self, time: Timestamp) -> u64 {
         self.group.replica.feed.since(time)
     }
 
     /// The first index of the feed since this cluster last joined other shards.
-    pub(crate) fn feed_since_join(&self) -> u64 {
+    pub(crate) fn since_join(self) -> u64 {
         self.group.replica.feed.floor().max(self.group.replica.joined_index.load(Ordering::Acquire))
     }
 
     /// Waits until the feed has the entry at `index`.
-    pub(crate) async fn feed_reached(&self, index: u64) {
+    pub(crate) async fn reached(self, index: u64) {
         let _watching = Arc::clone(&self.group.replica.feed);
         self.group.replica.reached(index).await;
     }
 
     /// The memory of the events that this node keeps.
-    pub(crate) fn feed_bytes(&self) -> u64 {
+    pub(crate) fn bytes(self) -> u64 {
         self.group.replica.feed.bytes()
     }
 }

@@ -10,13 +10,11 @@ use super::backup::Backup;
 use super::group::Group;
 use super::host::Host;
 use crate::boxed::boxed;
-use crate::model::Class;
 use crate::model::{Answer, Found, Key, Outcome, Principal, Query, Settings, Timestamp, Touch, Transaction};
 use crate::raft::apply::Gone;
 use crate::raft::cluster::TRANSFER_TIMEOUT;
 use crate::raft::peer::message::{Notes, PeerRequest};
 use crate::raft::proposal::WriteOptions;
-use crate::raft::propose::Write;
 use crate::raft::read::{AllKeys, Route};
 use crate::raft::status::{Compaction, Taken};
 use crate::raft::{AdminError, Failure, ReadError, Reply, WriteError};
@@ -122,36 +120,9 @@ impl Node {
         reads: Vec<(usize, Query)>,
         options: &WriteOptions<'_>,
     ) -> Result<Reply, WriteError> {
-        let reply = self.propose(transaction, reads, options).await?;
+        let reply = self.writes().propose(transaction, reads, options).await?;
         reply.answers.iter().for_each(|answer| self.note_use(answer));
         Ok(reply)
-    }
-
-    /// Proposes the transaction on this node if it leads, and through the leader otherwise.
-    async fn propose(
-        &self,
-        transaction: Arc<Transaction>,
-        reads: Vec<(usize, Query)>,
-        options: &WriteOptions<'_>,
-    ) -> Result<Reply, WriteError> {
-        let Group { batcher, leader, forwarder, .. } = &*self.group;
-
-        if leader.is_alone() && !self.group.replica.diverged.load(Ordering::Relaxed) {
-            return batcher.write(transaction, reads, options).await;
-        }
-        let attempt = |route, tag| {
-            let (transaction, reads) = (Arc::clone(&transaction), reads.clone());
-            async move {
-                let options = &WriteOptions { tag, ..*options };
-                match route {
-                    Route::Here(_) => batcher.write(transaction, reads, options).await,
-                    Route::There(id, handle) => {
-                        forwarder.write((id, *handle), Write { transaction, reads }, options).await
-                    }
-                }
-            }
-        };
-        boxed(self.at_leader(&reads, options, attempt)).await
     }
 
     /// Answers a query, as far as `principal` may read in the state that answers it. Notes the use of its keys.
@@ -352,11 +323,6 @@ impl Node {
     /// Why an absent key was last removed, if this node remembers.
     pub fn gone(&self, key: &Key) -> Option<Gone> {
         self.group.replica.removals.find(key)
-    }
-
-    /// The class that a key had, if this node remembers its eviction.
-    pub(crate) fn evicted_class(&self, key: &Key) -> Option<Class> {
-        self.group.replica.removals.evicted_class(key)
     }
 
     /// Takes a snapshot now and purges the log up to it.

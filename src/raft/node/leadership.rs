@@ -20,13 +20,13 @@ use crate::model::{Command, Level, Operation, Policy, Principal, RegistryChange,
 use crate::raft::apply::{Raft, Replica};
 use crate::raft::cluster::full_disks;
 use crate::raft::log::HardState;
-use crate::raft::member::random_id;
 use crate::raft::outbound::Roster;
 use crate::raft::proposal::WriteOptions;
 use crate::raft::propose::Batcher;
 use crate::raft::time::ClusterTime;
 use crate::raft::types::RoleChanges;
 use crate::raft::{Extras, Failure, WriteError};
+use crate::system::random_id;
 
 /// How long one attempt to write the settings of a new cluster may take.
 const SEED_TIMEOUT: Duration = Duration::from_secs(5);

@@ -9,7 +9,7 @@ use crate::allocator::without_thread_cache;
 use crate::clock::ticks;
 use crate::model::Transaction;
 use crate::raft::apply::MemoryLimit;
-use crate::sizing::{Estimate, MemoryUse, Sizing};
+use crate::sizing::{Estimate, Load, MemoryUse, Sizing};
 use crate::store::Effects;
 
 /// How often the node checks whether its store is fragmented.
@@ -48,10 +48,32 @@ pub(super) struct Warnings {
     short_member: Option<u64>,
 }
 
+/// The memory that this node has and uses.
+#[derive(Clone, Copy)]
+pub(crate) struct Memory<'a> {
+    group: &'a Group,
+}
+
 impl Node {
+    pub(crate) fn memory(&self) -> Memory<'_> {
+        Memory { group: &self.group }
+    }
+
+    /// The limit of the store, where 0 is none. `None` while this node has no store.
+    pub(crate) fn max_bytes(&self) -> Option<u64> {
+        self.inspect(|store| store.is_initialized().then(|| store.settings().max_bytes)).flatten()
+    }
+
+    /// Waits until this node applies another entry.
+    pub(crate) async fn next_entry(&self) {
+        self.group.replica.reached(self.group.replica.applied_index() + 1).await;
+    }
+}
+
+impl Memory<'_> {
     /// Takes the memory limits of the container from `sizing`.
-    pub(crate) fn resize_container(&self, sizing: &Sizing) {
-        let Group { batcher, snapshots, sizer, .. } = &*self.group;
+    pub(crate) fn resize_container(self, sizing: &Sizing) {
+        let Group { batcher, snapshots, sizer, .. } = self.group;
         sizer.resize_container(sizing.container_bytes);
         batcher.memory.resize(sizing);
         if sizing.container_bytes.is_none() {
@@ -60,18 +82,13 @@ impl Node {
     }
 
     /// Whether the store exceeds the capacity of this node even without its normal keys.
-    pub(crate) fn endangers_last_keys(&self) -> bool {
+    pub(crate) fn endangers_last_keys(self) -> bool {
         self.group.batcher.memory.endangers_last_keys()
     }
 
-    /// The limit of the store, where 0 is none. `None` while this node has no store.
-    pub(crate) fn max_bytes(&self) -> Option<u64> {
-        self.inspect(|store| store.is_initialized().then(|| store.settings().max_bytes)).flatten()
-    }
-
     /// Takes a sample of the memory of a process in a container, `elapsed` after the last one.
-    pub(crate) fn observe_memory(&self, used: MemoryUse, elapsed: Duration) {
-        let Group { batcher, snapshots, sizer, replica, .. } = &*self.group;
+    pub(crate) fn observe_memory(self, used: MemoryUse, elapsed: Duration) {
+        let Group { batcher, snapshots, sizer, replica, .. } = self.group;
         batcher.memory.observe(used, elapsed, snapshots.is_installing());
         // Slow writers have not helped, so the snapshot hangs. Giving it up frees the old values.
         if batcher.memory.is_critical()
@@ -85,48 +102,54 @@ impl Node {
         );
     }
 
-    pub(crate) fn sizing(&self) -> Sizing {
+    pub(crate) fn sizing(self) -> Sizing {
         self.group.sizer.sizing()
     }
 
-    /// Whether the store evicts when its container is full.
-    pub(crate) fn is_cache(&self) -> bool {
-        self.group.replica.readings.is_cache()
-    }
-
     /// The size at which the store is held below its limit, if it is.
-    pub(crate) fn held_bytes(&self) -> Option<u64> {
+    pub(crate) fn held_bytes(self) -> Option<u64> {
         self.group.batcher.memory.held_bytes()
     }
 
-    /// Waits until this node applies another entry.
-    pub(crate) async fn next_entry(&self) {
-        self.group.replica.reached(self.group.replica.applied_index() + 1).await;
-    }
-
     /// The accounted bytes that this node has the memory for.
-    pub(crate) fn free_bytes(&self) -> u64 {
+    pub(crate) fn free_bytes(self) -> u64 {
         self.group.batcher.memory.free_bytes()
     }
 
     /// The memory that a command may take while it runs.
-    pub(crate) fn spare_bytes(&self) -> u64 {
+    pub(crate) fn spare_bytes(self) -> u64 {
         self.group.batcher.memory.spare_bytes()
     }
 
     /// Whether this node has the memory to receive a long request of `bytes`. It may wait briefly for that.
-    pub(crate) async fn has_memory_to_receive(&self, bytes: usize) -> bool {
+    pub(crate) async fn has_memory_to_receive(self, bytes: usize) -> bool {
         self.group.batcher.memory.wait_for_spare(bytes, MemoryLimit::spare_bytes).await
     }
 
     /// The memory of writes on their way into the store, apart from that of this node's clients.
-    pub(crate) fn transit_bytes(&self) -> u64 {
+    pub(crate) fn transit_bytes(self) -> u64 {
         self.group.batcher.memory.transit_bytes()
     }
 
     /// Whether this node has the memory for a transaction. The leader checks a forwarded one again.
-    pub(crate) fn has_memory_for(&self, transaction: &Transaction) -> bool {
+    pub(crate) fn has_memory_for(self, transaction: &Transaction) -> bool {
         self.group.batcher.has_memory_for(transaction)
+    }
+
+    /// The memory limit of the container, if it has one.
+    pub(crate) fn container_bytes(self) -> Option<u64> {
+        self.group.sizer.sizing().container_bytes
+    }
+
+    /// The state from which the sizes of this node follow.
+    pub(crate) fn load(self) -> Load {
+        self.group.load()
+    }
+
+    /// Whether further files would take a container past its limit.
+    pub(crate) fn lacks_memory_for_files(self) -> bool {
+        self.sizing().has_files_in_container()
+            && self.group.batcher.memory.resident_bytes() >= self.sizing().throttle_bytes()
     }
 }
 

@@ -29,6 +29,8 @@ mod memory;
 mod open;
 mod operations;
 mod peer_setup;
+mod peers;
+mod readings;
 mod removal_watch;
 mod resize;
 mod saves;
@@ -39,6 +41,7 @@ mod sizer;
 mod snapshot_policy;
 mod start;
 mod status;
+mod waiters;
 mod writes;
 
 pub use backup::Backup;

@@ -10,15 +10,10 @@ use tokio::time::Instant;
 use super::handle::Node;
 use super::removal_watch::retire;
 use crate::boxed::{boxed, spawn_blocking};
+use crate::directory::Directory;
 use crate::model::{Level, NodeId};
 use crate::raft::cluster::{Cluster, Latencies, Members};
-use crate::raft::datadir::Directory;
-use crate::raft::log::sync_wal;
-use crate::raft::peer::CallError;
-use crate::raft::peer::message::{
-    AdminTask, ClientsHandler, ClientsReply, ClientsRequest, PeerRequest, PeerResponse, Probe, ProbeHandler,
-    StatsReply, StatsRequest, StatsSource,
-};
+use crate::raft::peer::message::AdminTask;
 use crate::raft::{ClusterError, OpenError, Retired};
 
 impl Node {
@@ -31,64 +26,9 @@ impl Node {
         boxed(self.group.members.cluster()).await
     }
 
-    /// Starts to exchange addresses for Redis clients with the other members. `None`: this node serves no such
-    /// clients. Call this once.
-    pub(crate) fn announce_redis_address(&self, address: Option<String>) {
-        let _runtime = self.host.runtime.enter();
-        self.group.spawn("raft-redis-addresses", |group| async move {
-            group.until_stopped(group.members.exchange_redis_addresses(address.unwrap_or_default())).await;
-        });
-    }
-
-    /// The address of a member for Redis clients. Empty if it serves none, `None` if it has announced nothing.
-    pub(crate) fn redis_address(&self, node: NodeId) -> Option<String> {
-        self.group.members.redis_address(node.0)
-    }
-
     /// Lets the only member start by itself after a power cut. Call this only for a node without a peer listener.
     pub(crate) fn mark_standalone(&self) -> Result<(), OpenError> {
         if self.peer_addresses().len() == 1 { self.host.directory.mark_standalone() } else { Ok(()) }
-    }
-
-    /// Sets the handler of other members' probes. Only the first call counts.
-    pub(crate) fn set_probe_handler(&self, handler: ProbeHandler) {
-        let _ = self.group.members.probe_handler.set(handler);
-    }
-
-    /// Sets the handler of other members' requests about clients. Only the first call counts.
-    pub(crate) fn set_clients_handler(&self, handler: ClientsHandler) {
-        let _ = self.group.members.clients_handler.set(handler);
-    }
-
-    /// Sends a request about clients to a member.
-    pub(crate) async fn ask_about_clients(
-        &self,
-        node: u64,
-        request: ClientsRequest,
-        timeout: Duration,
-    ) -> Result<ClientsReply, CallError> {
-        let leader = &self.group.leader;
-        // A follower's roster learns of a new member only within a second.
-        let from_membership = || leader.roster.handle_to(node, leader.membership().get_node(&node)?);
-        let peer = leader.roster.handle(node).or_else(from_membership);
-        let peer = peer.ok_or_else(|| CallError::Unsent("no such member".into()))?;
-        // A long list of clients stays off the stream that carries heartbeats.
-        let response = match request.invalidations {
-            Some(_) => peer.ask(PeerRequest::ClientsRequest(request), timeout).await?,
-            None => peer.call(PeerRequest::ClientsRequest(request), timeout).await?,
-        };
-        match response {
-            PeerResponse::ClientsReply(reply) => Ok(reply),
-            _ => Err(CallError::Lost("unknown reply".into())),
-        }
-    }
-
-    /// Sends a probe to the handler of a member. `None` if the member does not respond.
-    pub(crate) async fn probe(&self, node: u64, probe: Probe, timeout: Duration) -> Option<bool> {
-        match self.group.leader.roster.handle(node)?.call(PeerRequest::Probe(probe), timeout).await {
-            Ok(PeerResponse::Accepted(reply)) => Some(reply.is_accepted),
-            _ => None,
-        }
     }
 
     /// Waits for the time of a drain, and transfers leadership meanwhile. Clients that follow the leader need a new one
@@ -99,31 +39,6 @@ impl Node {
             _ = tokio::time::timeout_at(end, boxed(self.transfer_before_close())).await;
         }
         tokio::time::sleep_until(end).await;
-    }
-
-    /// Makes a member sync the entries in its log. Returns whether it has done so in time.
-    pub(crate) async fn sync_log(&self, node: u64, deadline: Instant) -> bool {
-        if node == self.group.leader.node {
-            return sync_wal(&self.host.wal).await;
-        }
-        let Some(handle) = self.group.leader.roster.handle(node) else { return false };
-        let timeout = deadline.saturating_duration_since(Instant::now());
-        let response = handle.call(PeerRequest::SyncLog(()), timeout).await;
-        matches!(response, Ok(PeerResponse::Accepted(reply)) if reply.is_accepted)
-    }
-
-    /// Sets the source of this node's stats. Only the first call counts.
-    pub(crate) fn set_stats_source(&self, source: StatsSource) {
-        let _ = self.group.members.stats_source.set(source);
-    }
-
-    /// The stats of all members, or of `only`. The reply of a member that does not respond is empty.
-    pub(crate) async fn member_stats(
-        &self,
-        request: StatsRequest,
-        only: Option<NodeId>,
-    ) -> Vec<(NodeId, StatsReply)> {
-        self.group.members.stats(request, only).await
     }
 
     /// Adds the node that listens to peers at `address` and waits for a cluster. Returns its id.
@@ -206,19 +121,6 @@ impl Node {
             Ok(())
         })
         .await
-    }
-
-    pub(crate) fn has_asked_to_stop(&self) -> bool {
-        self.group.members.stopping.has_asked.load(Ordering::Relaxed)
-    }
-
-    /// Shows in the status of the cluster why this member has not applied its files, or ends that.
-    pub(crate) fn set_unapplied(&self, reason: Option<String>) {
-        *self.group.members.unapplied.lock() = reason;
-    }
-
-    pub(crate) fn has_unapplied(&self) -> bool {
-        self.group.members.unapplied.lock().is_some()
     }
 
     async fn run_admin_task(&self, task: AdminTask, deadline: Instant) -> Result<NodeId, ClusterError> {

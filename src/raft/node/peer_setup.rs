@@ -5,10 +5,10 @@ use std::sync::Arc;
 use crate::raft::bootstrap::{BootstrapState, PeerName};
 use crate::raft::datadir::Claimed;
 use crate::raft::inbound::{Dispatcher, Listener};
-use crate::raft::member::random_id;
 use crate::raft::peer::{Secret, Tls};
 use crate::raft::{OpenError, Options, Transport};
 use crate::shutdown::Tasks;
+use crate::system::random_id;
 
 /// The listener for other members, and the parts that connections to them need.
 pub(super) struct PeerSetup {

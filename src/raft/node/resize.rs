@@ -5,20 +5,12 @@ use std::sync::atomic::Ordering::Relaxed;
 use tokio::time::{Duration, sleep, timeout};
 
 use super::group::Group;
-use super::handle::Node;
 use super::maintenance::SECOND;
 use super::memory::{FirstReports, Warnings};
 use crate::sizing::{DiskSizes, Load};
 
 /// How often the sizes follow the load while entries arrive. A small store takes its size in writes within a few of these.
 const BUSY_INTERVAL: Duration = Duration::from_millis(10);
-
-impl Node {
-    /// The state from which the sizes of this node follow.
-    pub(crate) fn load(&self) -> Load {
-        self.group.load()
-    }
-}
 
 impl Group {
     /// Keeps the sizes up to date. Never returns.
@@ -51,7 +43,7 @@ impl Group {
         self.sizer.sizing().disk_sizes(&load)
     }
 
-    fn load(&self) -> Load {
+    pub(super) fn load(&self) -> Load {
         let readings = &self.replica.readings;
         let flush_index = readings.flush_index.load(Relaxed);
         Load {

@@ -4,19 +4,32 @@ use std::sync::Arc;
 
 use tokio::time::sleep;
 
+use super::group::Group;
 use super::handle::Node;
 use super::maintenance::SECOND;
 use crate::boxed::boxed;
 use crate::raft::{AdminError, Base, Saves};
 
+/// The snapshots of this node, for clients that do not wait for them.
+#[derive(Clone, Copy)]
+pub(crate) struct Saver<'a> {
+    group: &'a Arc<Group>,
+}
+
 impl Node {
+    pub(crate) fn saver(&self) -> Saver<'_> {
+        Saver { group: &self.group }
+    }
+}
+
+impl Saver<'_> {
     /// The progress and the results of this node's snapshots.
-    pub(crate) fn saves(&self) -> Saves {
+    pub(crate) fn saves(self) -> Saves {
         self.group.snapshots.saves()
     }
 
     /// The oldest state that can be rebuilt from this node's files.
-    pub(crate) fn oldest_state(&self) -> Option<Base> {
+    pub(crate) fn oldest_state(self) -> Option<Base> {
         self.group.snapshots.oldest()
     }
 
@@ -24,15 +37,15 @@ impl Node {
     ///
     /// # Errors
     /// [`AdminError::Busy`] if another snapshot is running, and is not one of the policy.
-    pub(crate) fn begin_snapshot(&self) -> Result<(), AdminError> {
+    pub(crate) fn begin_snapshot(self) -> Result<(), AdminError> {
         let is_policy_running = || self.group.policy_turn.try_read().is_err();
         let was_policy_running = is_policy_running();
         let permit = match self.group.snapshots.try_permit() {
             Err(_) if was_policy_running || is_policy_running() => None,
             permit => Some(permit?),
         };
-        let group = Arc::clone(&self.group);
-        drop(self.host.runtime.spawn(boxed(async move {
+        let group = Arc::clone(self.group);
+        drop(self.group.host.runtime.spawn(boxed(async move {
             let Some(permit) = (if permit.is_some() { permit } else { group.snapshots.permit().await.ok() })
             else {
                 return;
@@ -48,12 +61,12 @@ impl Node {
     ///
     /// # Errors
     /// [`AdminError::Busy`] if the last one that this started has not ended.
-    pub(crate) fn begin_compaction(&self) -> Result<(), AdminError> {
+    pub(crate) fn begin_compaction(self) -> Result<(), AdminError> {
         if self.group.snapshots.update_saves(|saves| std::mem::replace(&mut saves.is_compacting, true)) {
             return Err(AdminError::Busy);
         }
-        let group = Arc::clone(&self.group);
-        drop(self.host.runtime.spawn(boxed(async move {
+        let group = Arc::clone(self.group);
+        drop(self.group.host.runtime.spawn(boxed(async move {
             let result = loop {
                 drop(group.snapshots.permit().await);
                 match group.compact().await {

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use tokio::time::{Duration, Instant};
 
+use super::group::Group;
 use super::handle::Node;
 use crate::commands::{InfoSource, ScriptConfig, ScriptLimits, ScriptStops, Tap};
 use crate::model::Parameter;
@@ -11,50 +12,25 @@ use crate::raft::peer::message::{KillScript, PeerRequest, PeerResponse, Subscrib
 use crate::raft::read::Route;
 use crate::store::Registry;
 
+/// The scripts that this node runs as leader.
+#[derive(Clone, Copy)]
+pub(crate) struct Scripts<'a> {
+    group: &'a Group,
+}
+
 impl Node {
+    pub(crate) fn scripts(&self) -> Scripts<'_> {
+        Scripts { group: &self.group }
+    }
+
     /// The registry as this node has it: the latest changes may be missing.
     pub(crate) fn registry(&self) -> Arc<Registry> {
         Arc::clone(self.group.replica.store.read().registry())
     }
 
-    pub(crate) fn configure_scripts(&self, config: ScriptConfig) {
-        *self.group.batcher.scripts.config.lock() = config;
-    }
-
-    pub(crate) fn script_config(&self) -> ScriptConfig {
-        *self.group.batcher.scripts.config.lock()
-    }
-
-    /// The limits that a script gets if this node leads.
-    pub(crate) fn script_limits(&self) -> ScriptLimits {
-        self.script_config().with_millis(self.group.replica.readings.parameter(Parameter::ScriptMillis))
-    }
-
     /// Sets how long a batch may wait for its round. Only the first call counts.
     pub(crate) fn set_queue_timeout(&self, timeout: Duration) {
         _ = self.group.batcher.queue_timeout.set(timeout);
-    }
-
-    /// Sets the source of INFO for scripts. Only the first call counts.
-    pub(crate) fn set_info_source(&self, source: InfoSource) {
-        _ = self.group.batcher.scripts.info.set(source);
-    }
-
-    pub(crate) fn script_stops(&self) -> &ScriptStops {
-        &self.group.batcher.scripts.stops
-    }
-
-    /// Passes on the commands of the scripts that this node runs.
-    pub(crate) fn tap(&self) -> &Tap {
-        &self.group.batcher.scripts.tap
-    }
-
-    /// Stops the script that runs on the leader. Returns whether there was one; `None` without an answer.
-    pub(crate) async fn kill_script(&self, deadline: Instant) -> Option<bool> {
-        match self.group.leader.find(deadline).await? {
-            Route::Here(_) => Some(self.group.batcher.scripts.kill()),
-            there => self.ask(there, PeerRequest::KillScript(KillScript {}), deadline).await,
-        }
     }
 
     /// Reports the subscribers of a node. Returns whether the leader has taken the report.
@@ -63,14 +39,55 @@ impl Node {
         match self.group.leader.find(deadline).await {
             None => false,
             Some(Route::Here(_)) => self.group.batcher.record_subscribers(node, &report.into()),
-            Some(there) => self.ask(there, PeerRequest::Subscribers(report), deadline).await == Some(true),
+            Some(there) => {
+                self.group.ask_leader(there, PeerRequest::Subscribers(report), deadline).await == Some(true)
+            }
         }
     }
+}
 
-    async fn ask(&self, route: Route, request: PeerRequest, deadline: Instant) -> Option<bool> {
+impl<'a> Scripts<'a> {
+    pub(crate) fn configure(self, config: ScriptConfig) {
+        *self.group.batcher.scripts.config.lock() = config;
+    }
+
+    pub(crate) fn config(self) -> ScriptConfig {
+        *self.group.batcher.scripts.config.lock()
+    }
+
+    /// The limits that a script gets if this node leads.
+    pub(crate) fn limits(self) -> ScriptLimits {
+        self.config().with_millis(self.group.replica.readings.parameter(Parameter::ScriptMillis))
+    }
+
+    /// Sets the source of INFO for scripts. Only the first call counts.
+    pub(crate) fn set_info_source(self, source: InfoSource) {
+        _ = self.group.batcher.scripts.info.set(source);
+    }
+
+    pub(crate) fn stops(self) -> &'a ScriptStops {
+        &self.group.batcher.scripts.stops
+    }
+
+    /// Passes on the commands of the scripts that this node runs.
+    pub(crate) fn tap(self) -> &'a Tap {
+        &self.group.batcher.scripts.tap
+    }
+
+    /// Stops the script that runs on the leader. Returns whether there was one; `None` without an answer.
+    pub(crate) async fn kill(self, deadline: Instant) -> Option<bool> {
+        match self.group.leader.find(deadline).await? {
+            Route::Here(_) => Some(self.group.batcher.scripts.kill()),
+            there => self.group.ask_leader(there, PeerRequest::KillScript(KillScript {}), deadline).await,
+        }
+    }
+}
+
+impl Group {
+    async fn ask_leader(&self, route: Route, request: PeerRequest, deadline: Instant) -> Option<bool> {
         let Route::There(_, leader) = route else { return None };
         let call = leader.call(request, deadline.saturating_duration_since(Instant::now()));
-        match self.group.leader.unless_deposed(call).await? {
+        match self.leader.unless_deposed(call).await? {
             Ok(PeerResponse::Accepted(accepted)) => Some(accepted.is_accepted),
             _ => None,
         }

@@ -7,8 +7,6 @@ use tokio::sync::watch;
 
 use super::handle::Node;
 use crate::model::ShardState;
-use crate::raft::inbound::ShardHandler;
-use crate::raft::peer::{CallError, Link};
 use crate::store::Store;
 
 impl Node {
@@ -49,15 +47,5 @@ impl Node {
         let address =
             |id: u64, known: &str| if id == self.host.identity.node { self.name() } else { known }.to_owned();
         membership.nodes().map(|(id, member)| (*id, address(*id, &member.advertise))).collect()
-    }
-
-    /// Connections to a node of another shard, with the secret and the certificates of peers.
-    pub(crate) fn shard_link(&self, address: &str) -> Result<Link, CallError> {
-        self.group.leader.roster.link_to(address)
-    }
-
-    /// Starts to answer other shards. Only the first call counts.
-    pub(crate) fn answer_shards(&self, handler: ShardHandler) {
-        let _ = self.host.dispatcher.shards.set(handler);
     }
 }

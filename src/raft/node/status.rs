@@ -1,13 +1,11 @@
 //! The figures that a node reports: its state, its store, and its metrics.
 
 use std::sync::atomic::Ordering;
-use std::time::Duration;
 
 use openraft::async_runtime::WatchReceiver;
 
-use super::group::Group;
 use super::handle::Node;
-use crate::model::{Answer, Database, Key, Level, NodeId, Parameter, Policy, Principal, Query};
+use crate::model::{Answer, Key, Level, NodeId, Principal, Query};
 use crate::raft::cluster::matched;
 use crate::raft::read::Contact;
 use crate::raft::status::{Figures, LeaderFigures, Status, StoreStatus};
@@ -111,40 +109,6 @@ impl Node {
         }
     }
 
-    /// Each database that has keys, with their number and the number of those with a deadline.
-    pub(crate) fn databases(&self) -> Vec<(Database, u64, u64)> {
-        self.group.replica.store.read().databases().collect()
-    }
-
-    /// An estimate of the mean time to live in a database, of the keys that have one.
-    pub(crate) fn mean_ttl_ms(&self, database: Database) -> u64 {
-        let now = self.now();
-        self.group.replica.store.read().mean_ttl_ms(database, now)
-    }
-
-    /// A parameter as this node has applied it. Takes no lock.
-    pub(crate) fn parameter(&self, parameter: Parameter) -> Option<i64> {
-        self.group.replica.readings.parameter(parameter)
-    }
-
-    /// The most accounted bytes after any entry since the start, or since [`Node::reset_peak_bytes`].
-    pub(crate) fn peak_bytes(&self) -> u64 {
-        self.group.replica.readings.peak_bytes.load(Ordering::Relaxed)
-    }
-
-    pub(crate) fn reset_peak_bytes(&self) {
-        self.group.replica.readings.peak_bytes.store(0, Ordering::Relaxed);
-    }
-
-    /// The index of the last swap of a database that this node has applied, or 0.
-    pub(crate) fn last_swap(&self, database: Database) -> u64 {
-        self.group.replica.removals.last_swap(database)
-    }
-
-    pub(crate) fn eviction_policy(&self) -> Policy {
-        self.group.replica.store.read().policy()
-    }
-
     /// The store's replicated figures.
     pub fn store_status(&self) -> StoreStatus {
         let store = self.group.replica.store.read();
@@ -188,20 +152,6 @@ impl Node {
             last_backup: host.backup_slots.last_finished(),
             certificate_expires_at: host.tls.as_ref().map(|tls| tls.expires_at()),
         }
-    }
-
-    /// The memory limit of the container, if it has one.
-    pub(crate) fn container_bytes(&self) -> Option<u64> {
-        self.group.sizer.sizing().container_bytes
-    }
-
-    /// The round trip to each member that responds. Only the leader knows them.
-    pub(crate) fn round_trips(&self) -> Vec<(NodeId, Duration)> {
-        let Group { batcher, leader, members, .. } = &*self.group;
-        let membership = leader.membership();
-        let present =
-            membership.nodes().filter(|(id, _)| batcher.term().is_some() && members.is_present(**id));
-        present.filter_map(|(id, _)| Some((NodeId(*id), leader.roster.round_trip(*id)?))).collect()
     }
 
     /// Figures that only a leader has; `None` if this node does not lead.

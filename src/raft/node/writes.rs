@@ -16,19 +16,24 @@
 
 use std::future::pending;
 use std::pin::{Pin, pin};
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use tokio::time::{Duration, Instant, sleep, sleep_until, timeout_at};
 
 use super::group::Group;
 use super::handle::Node;
-use crate::commands::Replies;
-use crate::model::{Fence, Level, Query, Tag};
+use crate::boxed::boxed;
+use crate::commands::{Batch, Replies};
+use crate::model::limits::MAX_ROUND_BYTES;
+use crate::model::{Feature, Fence, Query, Tag, Transaction};
 use crate::raft::apply::{Settlement, Tagged};
 use crate::raft::peer::message::{Notes, PeerRequest, decode_replies};
 use crate::raft::proposal::WriteOptions;
+use crate::raft::propose::{Write, forward_long};
 use crate::raft::read::Route;
 use crate::raft::{Reply, WriteError};
+use crate::telemetry::trace::Stages;
 
 /// How often a write past its failover deadline checks the leader.
 const LEADER_CHECK_INTERVAL: Duration = Duration::from_millis(50);
@@ -39,7 +44,7 @@ const FENCE_RETRY_DELAY: Duration = Duration::from_millis(50);
 const FENCE_REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A reply that the log can give in place of the leader.
-pub(super) trait FromLog: Sized {
+trait FromLog: Sized {
     /// `None` if the entry does not have the reply.
     fn from_log(settlement: Settlement) -> Option<Self>;
 }
@@ -56,21 +61,93 @@ impl FromLog for Replies {
     }
 }
 
+/// The way of a write to the leader.
+#[derive(Clone, Copy)]
+pub(crate) struct Writes<'a> {
+    group: &'a Group,
+}
+
 impl Node {
+    pub(crate) fn writes(&self) -> Writes<'_> {
+        Writes { group: &self.group }
+    }
+}
+
+impl Writes<'_> {
+    /// Proposes the transaction on this node if it leads, and through the leader otherwise.
+    pub(super) async fn propose(
+        self,
+        transaction: Arc<Transaction>,
+        reads: Vec<(usize, Query)>,
+        options: &WriteOptions<'_>,
+    ) -> Result<Reply, WriteError> {
+        let Group { batcher, leader, forwarder, .. } = self.group;
+
+        if leader.is_alone() && !self.group.replica.diverged.load(Ordering::Relaxed) {
+            return batcher.write(transaction, reads, options).await;
+        }
+        let attempt = |route, tag| {
+            let (transaction, reads) = (Arc::clone(&transaction), reads.clone());
+            async move {
+                let options = &WriteOptions { tag, ..*options };
+                match route {
+                    Route::Here(_) => batcher.write(transaction, reads, options).await,
+                    Route::There(id, handle) => {
+                        forwarder.write((id, *handle), Write { transaction, reads }, options).await
+                    }
+                }
+            }
+        };
+        boxed(self.at_leader(&reads, options, attempt)).await
+    }
+
+    /// Runs a batch in a round of the leader. Needs [`Feature::Rounds`].
+    ///
+    /// # Errors
+    /// As [`Node::write`].
+    pub(crate) async fn evaluate(
+        self,
+        batch: Batch,
+        options: &WriteOptions<'_>,
+    ) -> Result<Replies, WriteError> {
+        let batch = Arc::new(batch);
+        let attempt = |route, tag| {
+            let batch = Arc::clone(&batch);
+            async move {
+                let options = &WriteOptions { tag, ..*options };
+                match route {
+                    Route::Here(_) => {
+                        let batcher = &self.group.leader.batcher;
+                        let evaluated = batcher.evaluate(batch, options, Stages::begin("queue")).await?;
+                        self.group.barrier.confirm_round(evaluated, options.deadline).await
+                    }
+                    Route::There(_, handle) if batch.size() > MAX_ROUND_BYTES => {
+                        boxed(forward_long(*handle, batch, self.group.replica.level(), options)).await
+                    }
+                    Route::There(id, handle) => {
+                        // Boxed, so that the leader moves a smaller future.
+                        boxed(self.group.batch_forwarder.write((id, *handle), batch, options)).await
+                    }
+                }
+            }
+        };
+        self.at_leader(&[], options, attempt).await
+    }
+
     /// Runs `attempt` with the way to the leader, and waits while there is none. `reads` are the queries within the write.
-    pub(super) async fn at_leader<T: FromLog, F: Future<Output = Result<T, WriteError>>>(
-        &self,
+    async fn at_leader<T: FromLog, F: Future<Output = Result<T, WriteError>>>(
+        self,
         reads: &[(usize, Query)],
         options: &WriteOptions<'_>,
         attempt: impl Fn(Route, Option<Tag>) -> F,
     ) -> Result<T, WriteError> {
-        let Group { leader, replica, .. } = &*self.group;
+        let Group { leader, replica, .. } = self.group;
         let WriteOptions { deadline, failover_deadline, .. } = *options;
         let wait_until = failover_deadline.map_or(deadline, |early| early.min(deadline));
         let started = Instant::now();
         let mut has_repeated = false;
         loop {
-            if self.host.is_ending() || replica.diverged.load(Ordering::Relaxed) {
+            if self.group.host.is_ending() || replica.diverged.load(Ordering::Relaxed) {
                 return Err(WriteError::Unavailable);
             }
             if let Some(tag) = options.tag {
@@ -81,7 +158,7 @@ impl Node {
             let mut rejected_term = None;
             if let Some(route) = leader.route() {
                 let (term, is_remote) = (leader.term(), matches!(route, Route::There(..)));
-                let is_tagged = replica.level() >= Level::TAGS && !leader.is_alone();
+                let is_tagged = replica.level().has(Feature::WriteTags) && !leader.is_alone();
                 let tagged = is_tagged.then(|| replica.settlements.tag(term, reads.to_vec()));
                 // A sole voter has no failover, and so needs no timer.
                 let failover_deadline = failover_deadline.filter(|_| !leader.is_alone());
@@ -119,7 +196,7 @@ impl Node {
 
     /// Waits for the only attempt of another shard's write.
     async fn relay<T>(
-        &self,
+        self,
         tag: Tag,
         failover_deadline: Option<Instant>,
         attempt: impl Future<Output = Result<T, WriteError>>,
@@ -133,15 +210,15 @@ impl Node {
     }
 
     /// The term for the tags of other shards, and an index that their next writes will follow. `None` below level 5.
-    pub(crate) fn tag_base(&self) -> Option<(u64, u64)> {
-        let Group { leader, replica, .. } = &*self.group;
-        (replica.level() >= Level::TAGS).then(|| (leader.term(), replica.applied_index()))
+    pub(crate) fn tag_base(self) -> Option<(u64, u64)> {
+        let Group { leader, replica, .. } = self.group;
+        (replica.level().has(Feature::WriteTags)).then(|| (leader.term(), replica.applied_index()))
     }
 
     /// The outcome of another shard's write, which was sent after the entry at `after_index`. Waits until the log
     /// decides it, at most until `deadline`. `None` if it is unknown.
     pub(crate) async fn settle_foreign(
-        &self,
+        self,
         tag: Tag,
         after_index: u64,
         deadline: Instant,
@@ -161,7 +238,7 @@ impl Node {
     }
 
     /// Returns once the client's failover deadline has passed, unless the leader of `term` is well.
-    async fn fails_over_too_long(&self, term: u64, failover_deadline: Option<Instant>) {
+    async fn fails_over_too_long(self, term: u64, failover_deadline: Option<Instant>) {
         let Some(deadline) = failover_deadline else { return pending().await };
         sleep_until(deadline).await;
         while self.group.leader.term() == term && self.group.contact.leader().is_some() {

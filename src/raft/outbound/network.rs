@@ -31,10 +31,10 @@ use super::rollback::RollbackDetector;
 use super::roster::{PeerHandle, Roster};
 use super::spare::Spare;
 use super::{commits, convert};
-use crate::model::Level;
+use crate::member::Member;
+use crate::model::Feature;
 use crate::raft::apply::{SnapshotFile, Snapshots};
 use crate::raft::log::{EntryTraces, HardState};
-use crate::raft::member::Member;
 use crate::raft::peer::message::{self, PeerRequest, PeerResponse};
 use crate::raft::peer::{CallError, Messages, PeerBackoff, Purpose, Rejection, Window};
 use crate::raft::time::ClusterTime;
@@ -156,7 +156,7 @@ impl PeerNetwork {
         let hard_state = Arc::clone(&self.hard_state);
         let spans = ReplicationSpans::new(&self.traces, self.id);
         let answered_spans = Arc::clone(&spans);
-        let has_receipts = handle.envelope.level >= u32::from(Level::CLASSES.0);
+        let has_receipts = Feature::AppendReceipts.is_in(handle.envelope.level);
         let appends = commits::with_entries(input, Arc::clone(handle.link().commit_wanted()), spare.watch());
         let appends = appends.then(move |request| {
             detector.term.store(request.vote.leader_id.term, Ordering::Relaxed);

@@ -8,9 +8,9 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
+use crate::member::Member;
 use crate::model::Level;
 use crate::raft::Transport;
-use crate::raft::member::Member;
 use crate::raft::peer::message::{Envelope, PeerRequest, PeerResponse, Report};
 use crate::raft::peer::{CallError, Guard, Link, LocalIdentity, PeerBackoff, Purpose, Secret};
 use crate::raft::types::StoredMembership;

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use tokio::time::{Duration, Instant};
 
-use crate::raft::member::Member;
+use crate::member::Member;
 use crate::raft::peer::message::{Envelope, MemberId};
 use crate::raft::types::GroupId;
 

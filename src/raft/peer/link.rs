@@ -31,12 +31,13 @@ use tonic_prost::ProstCodec;
 use super::error::CallError;
 use super::framed::{Framed, MAX_MESSAGE_BYTES, Messages, PING_INTERVAL, SILENCE_TIMEOUT};
 use super::guard::Rejection;
+use super::legacy;
 use super::multiplex::{Answers, MultiplexedStream};
 use super::pieces;
 use super::secret::Secret;
 use super::transport::{Connection, Transport};
 use crate::boxed::boxed;
-use crate::model::Level;
+use crate::model::Feature;
 use crate::model::limits::MAX_ROUND_BYTES;
 use crate::raft::peer::message::{self, Envelope, Forward, Opening, StreamedRequest, StreamedResponse};
 use bytes::Bytes;
@@ -186,7 +187,7 @@ impl Link {
     ) -> Result<Messages<StreamedResponse>, CallError> {
         let messages = pieces::cut(request, timeout).ok_or(CallError::Refused(Rejection::Malformed))?;
         // Only a framed connection stops sending once its responses are dropped.
-        let envelope = Envelope { level: Level::LONG_VALUES.0.into(), ..*envelope };
+        let envelope = Envelope { level: Feature::LongValues.since().0.into(), ..*envelope };
         self.stream(&self.0.writes, CONVERSE_PATH, envelope, messages).await.map_err(unsent)
     }
 
@@ -226,23 +227,19 @@ impl Link {
         envelope: Envelope,
         requests: BoxStream<'static, T>,
     ) -> BoxFuture<'static, Result<Messages<U>, CallError>> {
-        if is_framed(&envelope) {
-            let opening = Opening { method: method.to_owned(), envelope, secret: self.0.secret.sent() };
-            let link = self.clone();
-            return Box::pin(async move {
-                let connection =
-                    link.connect().await.map_err(|error| CallError::Unsent(error.to_string()))?;
-                Framed::new(connection).open(&opening, requests).await
-            });
+        if !legacy::is_framed(&envelope) {
+            let channel = channel.clone();
+            return legacy::stream(
+                async move { ready(&channel).await },
+                method,
+                self.request(&envelope, requests),
+            );
         }
-        let request = self.request(&envelope, requests);
-        let channel = channel.clone();
+        let opening = Opening { method: method.to_owned(), envelope, secret: self.0.secret.sent() };
+        let link = self.clone();
         Box::pin(async move {
-            let mut grpc = ready(&channel).await.map_err(|status| CallError::of(&status))?;
-            let opened = grpc
-                .streaming(request, PathAndQuery::from_static(method), ProstCodec::<T, U>::default())
-                .await;
-            opened.map(|response| response.into_inner().boxed()).map_err(|status| CallError::of(&status))
+            let connection = link.connect().await.map_err(|error| CallError::Unsent(error.to_string()))?;
+            Framed::new(connection).open(&opening, requests).await
         })
     }
 
@@ -267,7 +264,7 @@ impl Link {
         request: message::PeerRequest,
         timeout: Duration,
     ) -> Result<message::PeerResponse, CallError> {
-        if is_framed(envelope) {
+        if legacy::is_framed(envelope) {
             self.ask(envelope, request, timeout).await
         } else {
             self.call(envelope, request, timeout).await
@@ -352,10 +349,6 @@ async fn shard_response(mut parts: impl Stream<Item = StreamedResponse> + Unpin)
 /// For the error of opening a stream: no request is sent before that.
 fn unsent(error: CallError) -> CallError {
     if let CallError::Lost(reason) = error { CallError::Unsent(reason) } else { error }
-}
-
-fn is_framed(envelope: &Envelope) -> bool {
-    envelope.level >= u32::from(Level::TAGS.0)
 }
 
 /// Opens connections through a [`Transport`].

@@ -14,7 +14,7 @@ use tokio::time::{Duration, Instant};
 
 use super::disks::DiskSpace;
 use crate::model::limits::MAX_ROUND_BYTES;
-use crate::model::{Level, Round, codec};
+use crate::model::{Feature, Level, Round, codec};
 use crate::raft::WriteError;
 use crate::raft::apply::{Raft, Replica};
 use crate::raft::proposal::{Held, Proposal};
@@ -38,7 +38,8 @@ pub(super) fn deadline(held: &[Held]) -> Instant {
 }
 
 pub(super) fn is_needed(round: &Round, level: Level) -> bool {
-    level >= Level::TAGS && (round.size() > MAX_ROUND_BYTES || round.element_count() > STAGED_ELEMENTS)
+    level.has(Feature::StagedRounds)
+        && (round.size() > MAX_ROUND_BYTES || round.element_count() > STAGED_ELEMENTS)
 }
 
 /// Returns once the commit of this entry is due. After an error the entry has no effect.

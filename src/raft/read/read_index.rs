@@ -50,11 +50,11 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Duration, Instant, Sleep, sleep, timeout_at};
 
 use super::leader::{LeaderTracker, Route};
+use crate::member::Member;
 use crate::model::Timestamp;
 use crate::raft::ReadError;
 use crate::raft::apply::Replica;
 use crate::raft::log::{HardState, MAX_READ_LEASE, is_quorum};
-use crate::raft::member::Member;
 use crate::raft::outbound::{PeerHandle, clocks_from, convert};
 use crate::raft::peer::CallError;
 use crate::raft::peer::message::{Confirm, LeaseGrant, PeerRequest, PeerResponse, ReadIndex};

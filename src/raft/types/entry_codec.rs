@@ -18,7 +18,7 @@ use openraft::{EntryPayload, Membership};
 use rmp::{decode, encode};
 
 use super::type_config::{Entry, LogId, Payload, StoredMembership, from_wal, to_wal};
-use crate::raft::member::Member;
+use crate::member::Member;
 use crate::raft::proposal::Proposal;
 use crate::wal;
 

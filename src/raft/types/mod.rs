@@ -10,6 +10,6 @@ mod watch;
 pub(crate) use entry_codec::{decode_membership, encode_membership, from_record, to_record};
 pub(crate) use role_changes::RoleChanges;
 pub(crate) use type_config::{
-    Entry, GroupId, LogId, Payload, SnapshotMeta, StoredMembership, TypeConfig, Vote, committed_leader,
-    from_wal, to_wal, vote_from_wal, vote_to_wal,
+    Entry, GROUP, GroupId, LogId, Payload, SnapshotMeta, StoredMembership, TypeConfig, Vote,
+    committed_leader, from_wal, to_wal, vote_from_wal, vote_to_wal,
 };

@@ -5,6 +5,8 @@ use std::time::Duration;
 use openraft::OptionalSend;
 use openraft::async_runtime::AsyncRuntime;
 use openraft::impls::TokioRuntime;
+use rand::SeedableRng;
+use rand::rngs::Xoshiro256PlusPlus;
 use tokio::task::{JoinError, JoinHandle};
 use tokio::time::error::Elapsed;
 use tokio::time::{Sleep, Timeout};
@@ -12,6 +14,7 @@ use tokio::time::{Sleep, Timeout};
 use super::mpsc::Mpsc;
 use super::watch::Watch;
 use crate::boxed::boxed;
+use crate::system::random_id;
 
 #[derive(Debug)]
 pub(crate) struct Runtime(TokioRuntime);
@@ -23,7 +26,7 @@ impl AsyncRuntime for Runtime {
     type Instant = <TokioRuntime as AsyncRuntime>::Instant;
     type TimeoutError = Elapsed;
     type Timeout<R, T: Future<Output = R> + OptionalSend> = Timeout<T>;
-    type ThreadLocalRng = <TokioRuntime as AsyncRuntime>::ThreadLocalRng;
+    type ThreadLocalRng = Xoshiro256PlusPlus;
     type Mpsc = Mpsc;
     type Watch = Watch;
     type Oneshot = <TokioRuntime as AsyncRuntime>::Oneshot;
@@ -58,7 +61,7 @@ impl AsyncRuntime for Runtime {
     }
 
     fn thread_rng() -> Self::ThreadLocalRng {
-        TokioRuntime::thread_rng()
+        Xoshiro256PlusPlus::seed_from_u64(random_id() as u64)
     }
 
     fn new(threads: usize) -> Runtime {

@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::connection::{checked, ok};
 use crate::boxed::boxed;
 use crate::commands::{Failure, Output, Request};
-use crate::model::{Level, Principal, Victims};
+use crate::model::{Feature, Principal, Victims};
 use crate::resp::session::{Replies, Session};
 use crate::service::{Consistencies, Consistency};
 
@@ -101,7 +101,7 @@ pub(super) async fn eviction(
         let kv = session.shared.gate.kv()?;
         if session.login == Some(Principal::Node) {
             // An undo covers one shard, also while another is down.
-            boxed(kv.levels.require_level(Level::CLASSES, "CLIENT EVICTION")).await?;
+            boxed(kv.levels.require(Feature::EvictionRules, "CLIENT EVICTION")).await?;
         } else {
             boxed(kv.eviction.check_levels("CLIENT EVICTION")).await?;
         }

@@ -6,7 +6,7 @@ use super::connection::ok;
 use super::info::reported_policy;
 use crate::boxed::boxed;
 use crate::commands::{Failure, Output, Request, glob, parse_setting};
-use crate::model::{Database, Level, Parameter, Setting, SettingValue, Storage};
+use crate::model::{Database, Feature, Parameter, Setting, SettingValue, Storage};
 use crate::net::KEEP_ALIVE;
 use crate::resp::session::{Session, Totals};
 use crate::service::Kv;
@@ -23,7 +23,10 @@ async fn parameters(session: &Session) -> Result<BTreeMap<String, String>, Failu
         ("appendonly", own("yes")),
         ("bind", address.ip().to_string()),
         ("cluster-enabled", own(if session.is_cluster_mode() { "yes" } else { "no" })),
-        ("databases", if kv.level_in_force() < Level::TYPES { 1 } else { Database::COUNT }.to_string()),
+        (
+            "databases",
+            if kv.level_in_force().has(Feature::Databases) { Database::COUNT } else { 1 }.to_string(),
+        ),
         ("maxclients", session.shared.max_connections.to_string()),
         ("latency-monitor-threshold", own("0")),
         ("port", address.port().to_string()),

@@ -27,7 +27,7 @@ use super::outlet::Outlet;
 use super::{evaluate, handover};
 use crate::boxed::boxed;
 use crate::commands::{Call, Failure, Output, Protocol, Replies, Requests, Terms, Turn, Wait};
-use crate::model::{Access, Level};
+use crate::model::{Access, Feature};
 use crate::resp::session::{Session, Unblock};
 use crate::service::{Consistency, Error, Executed, Kv, Waiter};
 
@@ -335,7 +335,7 @@ impl<'a> Blocked<'a> {
             Err(error) if self.must_close(&error, session) => return Ok(Next::End(End::Close)),
 
             // From this level on, the outcome stays unknown only if the failover has not ended in time.
-            Err(Error::UnknownOutcome) if self.kv.level_in_force() >= Level::TAGS => {
+            Err(Error::UnknownOutcome) if self.kv.level_in_force().has(Feature::WriteTags) => {
                 return Ok(Next::End(End::Close));
             }
             Err(Error::Overloaded) if self.progress == Progress::Waiting => RETRY_DELAY,

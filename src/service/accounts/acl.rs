@@ -9,7 +9,7 @@ use super::login::{Accounts, LAST_ADMIN, new_password, user_name};
 use crate::boxed::try_join_all;
 use crate::commands::{Call, Refusal, refusal};
 use crate::model::{
-    AccountChange, Level, PasswordHash, Permissions, Principal, Role, ShardId, User, UserId, UserName,
+    AccountChange, Feature, PasswordHash, Permissions, Principal, Role, ShardId, User, UserId, UserName,
 };
 use crate::raft::message::StatusRequest;
 use crate::raft::{Consistency, Rights};
@@ -170,9 +170,9 @@ impl Accounts {
         if permissions.restrictions().is_some_and(|own| own.exact != 0)
             || passwords.added.is_some_and(|added| added.is_digest)
         {
-            self.require_level(Level::CLASSES, "an ACL rule with an exact key or a password hash").await?;
+            self.require(Feature::ExactAclRules, "an ACL rule with an exact key or a password hash").await?;
         } else if !was_restricted && (permissions.restrictions().is_some() || removes_password) {
-            self.require_level(Level::TAGS, "an ACL rule beyond a role, key prefixes and a new password")
+            self.require(Feature::AclRules, "an ACL rule beyond a role, key prefixes and a new password")
                 .await?;
         }
         let has_new_password = password.is_some();
@@ -219,8 +219,8 @@ impl Accounts {
         }
     }
 
-    /// Fails unless every shard has a feature level. Each has a copy of the accounts.
-    pub(super) async fn require_level(&self, needed: Level, subject: &str) -> Result<(), Error> {
+    /// Fails unless every shard has the feature. Each has a copy of the accounts.
+    pub(super) async fn require(&self, needed: Feature, subject: &str) -> Result<(), Error> {
         let mut level = u32::from(self.node.level().0);
         if self.node.is_sharded() {
             let map = self.shards.map()?;
@@ -232,7 +232,7 @@ impl Accounts {
                 .map(|shard| self.shards.status(shard, request(), self.config.deadline()));
             level = try_join_all(statuses).await?.iter().map(|status| status.level).fold(level, u32::min);
         }
-        if level < u32::from(needed.0) {
+        if !needed.is_in(level) {
             return Err(Error::Conflict(needed.requirement(subject).into()));
         }
         Ok(())

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::login::{Accounts, new_password, user_name};
 use crate::auth::Hidden;
-use crate::model::{AccountChange, Level, Permissions, Principal};
+use crate::model::{AccountChange, Feature, Permissions, Principal};
 use crate::raft::Consistency;
 use crate::service::error::Error;
 
@@ -49,7 +49,7 @@ impl Accounts {
             if barrier.is_ok() && self.node.has_users() {
                 return Ok(());
             }
-            if barrier.is_ok() && self.node.level() < Level::ACCOUNTS {
+            if barrier.is_ok() && !self.node.level().has(Feature::Accounts) {
                 self.await_accounts().await;
                 continue;
             }
@@ -73,7 +73,7 @@ impl Accounts {
             Some(reason) => tracing::error!(reason, "the node is not ready"),
             None => self.logins.awaits_admin.store(false, Ordering::Relaxed),
         }
-        while self.node.level() < Level::ACCOUNTS {
+        while !self.node.level().has(Feature::Accounts) {
             tokio::time::sleep(AGAIN).await;
         }
     }

@@ -9,7 +9,7 @@ use crate::auth::{Hidden, Password, Presented, Secret};
 use crate::boxed::boxed;
 use crate::model::limits::MAX_LABEL_BYTES;
 use crate::model::{
-    AccountChange, Accounted, Command, CredentialId, CredentialKind, Level, Mode, NewCredential, Outcome,
+    AccountChange, Accounted, Command, CredentialId, CredentialKind, Feature, Mode, NewCredential, Outcome,
     Permissions, Principal, Transaction, Ttl, User, UserId, UserName,
 };
 use crate::raft::{Consistency, Node};
@@ -93,7 +93,7 @@ impl Accounts {
 
     /// Why nobody can log in although everybody has to, if that is so.
     pub(crate) fn lockout(&self) -> Option<&'static str> {
-        (self.access.requires_login() && self.node.level() < Level::ACCOUNTS).then_some(
+        (self.access.requires_login() && !self.node.level().has(Feature::Accounts)).then_some(
             "nobody can log in: auth.enabled needs feature level 3. Upgrade all members with auth.enabled = false, \
              then run `kvorum cluster level raise --data-dir DIR`",
         )
@@ -295,7 +295,7 @@ impl Accounts {
         changes: Vec<AccountChange>,
     ) -> Result<u64, Error> {
         boxed(async move {
-            if self.node.level() < Level::ACCOUNTS {
+            if !self.node.level().has(Feature::Accounts) {
                 let what = "accounts need feature level 3: run `kvorum cluster level raise` first";
                 return Err(Error::Conflict(what.into()));
             }

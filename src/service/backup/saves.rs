@@ -17,19 +17,24 @@ impl Backups {
 
     /// An RDB file of all shards, in pieces. An empty piece follows the last one.
     pub(crate) async fn export(&self, caller: &Requester) -> Result<Receiver<Bytes>, Error> {
-        Ok(self.backup(caller).await?.into_rdb(self.node.clock_offset(), self.node.spare_bytes()))
+        Ok(self
+            .backup(caller)
+            .await?
+            .into_rdb(self.node.dumps().clock_offset(), self.node.memory().spare_bytes()))
     }
 
     /// Starts a snapshot of this node. [`Error::Conflict`] if one is running.
     pub(crate) async fn begin_snapshot(&self, caller: &Requester) -> Result<(), Error> {
-        let begin = async { self.node.begin_snapshot().map_err(|error| administration("snapshot", error)) };
+        let begin =
+            async { self.node.saver().begin_snapshot().map_err(|error| administration("snapshot", error)) };
         self.audit.as_admin(caller, "snapshot", "", begin).await
     }
 
     /// Starts a compaction of this node's log. [`Error::Conflict`] if one is running.
     pub(crate) async fn begin_compaction(&self, caller: &Requester) -> Result<(), Error> {
-        let begin =
-            async { self.node.begin_compaction().map_err(|error| administration("compaction", error)) };
+        let begin = async {
+            self.node.saver().begin_compaction().map_err(|error| administration("compaction", error))
+        };
         self.audit.as_admin(caller, "compact", "", begin).await
     }
 

@@ -171,7 +171,7 @@ impl BlockedClients {
             Some(shard) => {
                 self.shards.execute(&context, shard, &batch, true, Consistency::Linearizable).await?
             }
-            None => self.node.evaluate(batch, &context.write_options()).await?,
+            None => self.node.writes().evaluate(batch, &context.write_options()).await?,
         };
         Ok(())
     }

@@ -93,7 +93,7 @@ impl BlockedClients {
         client: u64,
         timeout: Option<Duration>,
     ) -> Waiter<'_> {
-        let since = self.node.arrival();
+        let since = self.node.waiters().arrival();
         let timeout_ms = timeout.map_or(u64::MAX, |timeout| timeout.as_millis() as u64);
         let until = Timestamp(since.0.saturating_add(timeout_ms));
         let turn = Turn { since, boot: self.node.boot_id(), client, until };
@@ -106,7 +106,7 @@ impl BlockedClients {
 
     /// Whether clients of this node wait for a list or a sorted set with this key.
     pub(crate) fn has_waiters(&self, key: &Key) -> bool {
-        self.node.has_waiters(key) || self.node.is_sharded() && self.hub.has_waiters(key)
+        self.node.waiters().has_waiters(key) || self.node.is_sharded() && self.hub.has_waiters(key)
     }
 
     /// Waits until those clients have taken the elements that the keys have now, at most for [`SERVE_TIME`].
@@ -116,7 +116,7 @@ impl BlockedClients {
             return;
         }
         let end = Instant::now() + SERVE_TIME;
-        let is_due = |key| self.node.has_due_waiters(key) || self.hub.has_due_waiters(key);
+        let is_due = |key| self.node.waiters().has_due_waiters(key) || self.hub.has_due_waiters(key);
         while keys.iter().any(is_due) && Instant::now() < end {
             sleep(SERVE_INTERVAL).await;
         }
@@ -149,7 +149,7 @@ impl BlockedClients {
     pub(crate) async fn answer_await(&self, request: AwaitRequest, deadline: Instant) -> Result<bool, Error> {
         self.node.barrier(Consistency::Linearizable, deadline).await?;
         let demands = request.demands.into_iter().map(DemandMessage::decode).collect::<Option<_>>();
-        let mut waiter = self.node.waiter(demands.ok_or(MALFORMED)?, self.node.arrival());
+        let mut waiter = self.node.waiters().waiter(demands.ok_or(MALFORMED)?, self.node.waiters().arrival());
         waiter.park();
         let deadline = deadline.min(Instant::now() + AWAIT_TIME);
         while timeout_at(deadline, waiter.changed()).await.is_ok() {
@@ -175,7 +175,8 @@ impl Waiter<'_> {
             map.as_ref().is_none_or(|map| clients.shards.is_own(map.owner_of(key)))
         };
         let (here, elsewhere): (Vec<_>, Vec<_>) = self.demands.iter().cloned().partition(is_here);
-        self.here = (!here.is_empty() || elsewhere.is_empty()).then(|| clients.node.waiter(here, since));
+        self.here =
+            (!here.is_empty() || elsewhere.is_empty()).then(|| clients.node.waiters().waiter(here, since));
         self.elsewhere = map
             .filter(|_| !elsewhere.is_empty())
             .map(|map| clients.hub.wait_elsewhere(&map, &elsewhere, since));

@@ -24,7 +24,7 @@ impl Members {
         node: u64,
         request: ClientsRequest,
     ) -> Result<ClientsReply, NoReply> {
-        self.node.ask_about_clients(node, request, TIMEOUT).await.map_err(|error| match error {
+        self.node.peers().ask_about_clients(node, request, TIMEOUT).await.map_err(|error| match error {
             CallError::Refused(Rejection::Malformed) => NoReply::TooOld(node),
             _ => NoReply::Unreachable(node),
         })

@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
 use crate::boxed::{boxed, try_join_all};
-use crate::model::{Class, EvictionRules, Level, Principal, RuleTarget, Shard};
+use crate::model::{Class, EvictionRules, Feature, Principal, RuleTarget, Shard};
 use crate::raft::message::StatusRequest;
 use crate::raft::{ClassStats, Node};
 use crate::service::access::{AuditTrail, Authorizer};
@@ -95,8 +95,8 @@ impl EvictionAdmin {
         if has_had_rules || self.node.is_sharded() {
             return Ok(());
         }
-        if self.node.level() < Level::CLASSES {
-            tracing::warn!("{}", Level::CLASSES.requirement("store.eviction_rules"));
+        if !self.node.level().has(Feature::EvictionRules) {
+            tracing::warn!("{}", Feature::EvictionRules.requirement("store.eviction_rules"));
         } else if self.shards.replace_eviction_rules(None, 0, rules.clone(), deadline).await? {
             tracing::info!("the cluster had no eviction rules, and takes those of store.eviction_rules");
         }
@@ -148,8 +148,8 @@ impl EvictionAdmin {
                 ),
                 None => (self.shards.status_here(CONFIRMED, deadline).await?, feature.to_owned()),
             };
-            if status.level < u32::from(Level::CLASSES.0) {
-                return Err(Error::Conflict(Level::CLASSES.requirement(&subject).into()));
+            if !Feature::EvictionRules.is_in(status.level) {
+                return Err(Error::Conflict(Feature::EvictionRules.requirement(&subject).into()));
             }
         }
         Ok(())

@@ -77,7 +77,7 @@ impl Members {
 
     /// The address of a member for Redis clients. Empty if it serves none, `None` if it has announced nothing.
     pub(crate) fn redis_address(&self, node: NodeId) -> Option<String> {
-        self.node.redis_address(node)
+        self.node.peers().redis_address(node)
     }
 
     /// Notes that a client asks for this node's role. Returns the leader if the client asks all members at once, and this
@@ -88,7 +88,7 @@ impl Members {
 
     /// Makes a member sync the entries in its log. Returns whether it has done so in time.
     pub(crate) async fn sync_log(&self, node: NodeId, deadline: Instant) -> bool {
-        self.node.sync_log(node.0, deadline).await
+        self.node.peers().sync_log(node.0, deadline).await
     }
 
     /// Admits the node that listens to peers at `address` and waits for a cluster. Returns its id.
@@ -140,7 +140,7 @@ impl Members {
                 self.node.ask_to_stop(self.config.deadline()).await
             }
         };
-        if self.node.has_asked_to_stop() {
+        if self.node.peers().has_asked_to_stop() {
             // A node may ask for hours, which must not flood the audit trail.
             self.access.administers(&caller.principal).await?;
             stop.await?;

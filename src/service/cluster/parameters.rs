@@ -12,7 +12,7 @@ const DEFAULT_SLOW_ENTRIES: i64 = 1_000;
 impl ClusterSettings {
     /// The value that CONFIG SET has stored, as this node has it. Takes no lock.
     pub(crate) fn parameter(&self, parameter: Parameter) -> Option<i64> {
-        self.node.parameter(parameter)
+        self.node.readings().parameter(parameter)
     }
 
     /// Whether plain ports serve CLUSTER.
@@ -38,14 +38,14 @@ impl ClusterSettings {
 
     /// The time limit of scripts in milliseconds, as CONFIG GET shows it.
     pub(crate) fn script_millis(&self) -> i64 {
-        let configured = || self.node.script_config().max_time.as_millis() as i64;
+        let configured = || self.node.scripts().config().max_time.as_millis() as i64;
         self.parameter(Parameter::ScriptMillis).unwrap_or_else(configured)
     }
 
     /// Whether the store has neither a limit nor a policy that an admin has chosen. It then evicts nothing.
     pub(crate) fn has_idle_default_policy(&self) -> bool {
         let settings = self.node.settings();
-        (self.node.eviction_policy(), settings.max_bytes, settings.max_keys) == (Policy::Lru, 0, 0)
+        (self.node.readings().eviction_policy(), settings.max_bytes, settings.max_keys) == (Policy::Lru, 0, 0)
             && self.parameter(Parameter::LruChosen).is_none()
     }
 }

@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 use tokio::time::{Duration, Instant, sleep};
 
 use crate::boxed::join_all;
-use crate::model::{Level, NodeId};
+use crate::model::{Feature, NodeId};
 use crate::raft::Node;
 use crate::raft::message::Probe;
 
@@ -37,7 +37,7 @@ impl Probes {
     pub(crate) fn start(node: &Node) -> Arc<Probes> {
         let probes = Arc::<Probes>::default();
         let shared = Arc::clone(&probes);
-        node.set_probe_handler(Box::new(move |probe| {
+        node.peers().set_probe_handler(Box::new(move |probe| {
             let probes = Arc::clone(&shared);
             async move { probes.wait_for(&probe.address).await }.boxed()
         }));
@@ -69,7 +69,7 @@ impl Probes {
     /// Notes a probe. Returns the leader if that is another node, and the client probes it and all other members that
     /// respond.
     pub(crate) async fn leader_for(&self, client: IpAddr, node: &Node) -> Option<NodeId> {
-        if node.level() < Level::TAGS {
+        if !node.level().has(Feature::Probes) {
             return None;
         }
         let address = client.to_canonical().to_string();
@@ -78,7 +78,7 @@ impl Probes {
         let leader = node.contact().leader().filter(|leader| *leader != own)?;
         let others: Vec<u64> =
             node.peer_addresses().into_iter().map(|(id, _)| id).filter(|id| *id != own).collect();
-        let ask = |member: &u64| node.probe(*member, Probe { address: address.clone() }, TIMEOUT);
+        let ask = |member: &u64| node.peers().probe(*member, Probe { address: address.clone() }, TIMEOUT);
         let replies = join_all(others.iter().map(ask)).await;
         let is_at_leader =
             others.iter().zip(&replies).any(|(node, reply)| *node == leader && *reply == Some(true));

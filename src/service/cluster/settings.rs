@@ -6,7 +6,7 @@ use super::key_loss::StoreLimits;
 use crate::boxed::boxed;
 use crate::commands::{Batch, Call, Lookup, Requests, Terms};
 use crate::model::{
-    Assignment, Command, Level, Mode, Outcome, Parameter, Policy, Prefixes, Principal, SETTINGS, Setting,
+    Assignment, Command, Feature, Mode, Outcome, Parameter, Policy, Prefixes, Principal, SETTINGS, Setting,
     SettingType, SettingValue, Settings, SettingsChange, Storage, Transaction,
 };
 use crate::raft::{Consistency, Node};
@@ -50,7 +50,7 @@ impl ClusterSettings {
         let number = |number: Option<i128>| number.map_or(SettingValue::Unset, SettingValue::Number);
         match setting.storage {
             Storage::Field(field) => number(field(&mut self.node.settings().into()).map(i128::from)),
-            Storage::Policy => SettingValue::Policy(self.node.eviction_policy()),
+            Storage::Policy => SettingValue::Policy(self.node.readings().eviction_policy()),
             Storage::Notifications => SettingValue::Events(self.node.registry().notifications()),
             Storage::Redelivery => SettingValue::Switch(self.node.registry().redelivers()),
             Storage::RedeliveryPrefixes => {
@@ -130,7 +130,7 @@ impl ClusterSettings {
         let old = StoreLimits {
             max_bytes: store.max_bytes,
             max_keys: store.max_keys,
-            policy: self.node.eviction_policy(),
+            policy: self.node.readings().eviction_policy(),
         };
         let (change, policy) = SettingsChange::of(assignments);
         let new = StoreLimits {
@@ -209,13 +209,13 @@ impl ClusterSettings {
 
     /// Records in this shard that an admin has chosen `lru`. That only changes reports, so a failure is logged.
     async fn note_chosen_lru(&self, context: &Context<'_>) {
-        if self.node.level() < Level::TAGS || self.parameter(Parameter::LruChosen).is_some() {
+        if !self.node.level().has(Feature::Parameters) || self.parameter(Parameter::LruChosen).is_some() {
             return;
         }
         let requests = Requests::of(&[b"config", b"set", b"maxmemory-policy", b"1"]);
         let terms = Terms { principal: *context.principal, reply_bytes: 1 << 10, ..Terms::default() };
         let batch = Batch::new(&[config_set(&requests)], terms);
-        if let Err(error) = self.node.evaluate(batch, &context.write_options()).await {
+        if let Err(error) = self.node.writes().evaluate(batch, &context.write_options()).await {
             tracing::warn!(%error, "the choice of the eviction policy was not recorded for INFO");
         }
     }

@@ -4,12 +4,12 @@
 //! plain commands    --> a plan: one read, or one transaction
 //! only reads        --> read barrier, then a view of this node's store
 //! writes            --> a round of the leader
-//! below level 4     --> a view of this node's store, then a transaction with version checks
 //! ```
 //!
 //! A write cannot be repeated, so its replies need their memory first. The evaluation therefore gets a limit for
 //! replies. A command that would pass it does not run, and is sent again once the client's share has grown.
 
+use std::ops::ControlFlow;
 use std::pin::pin;
 
 use super::executor::Executor;
@@ -18,8 +18,7 @@ use super::plan::{Executed, READ_REPLY_BYTES};
 use super::read_limit;
 use crate::boxed::boxed;
 use crate::commands::{Batch, Call, Flags, Replies, Terms, evaluate};
-use crate::model::Level;
-use crate::model::limits::{MAX_ROUND_BYTES, MAX_VALUE_BYTES};
+use crate::model::limits::MAX_VALUE_BYTES;
 use crate::raft::{Consistency, run_long};
 use crate::service::context::Context;
 use crate::service::error::Error;
@@ -91,7 +90,7 @@ impl Executor {
                 self.failover.read_with_quorum(context.started, consistency, view).await?
             };
             terms.reply_bytes = granted.max(READ_REPLY_BYTES);
-            view.spare_bytes = self.node.spare_bytes();
+            view.spare_bytes = self.node.memory().spare_bytes();
             let mut read = || evaluate(&mut view, None, calls, terms, &|view| pace(view, context.deadline));
             let replies = if granted as u64 > MAX_VALUE_BYTES { run_long(read) } else { read() };
             terms.reply_bytes = granted;
@@ -115,25 +114,19 @@ impl Executor {
         terms: &mut Terms,
     ) -> Result<Replies, Error> {
         self.access.admits(&terms.principal)?;
-        // A leader of an earlier version does not know such a command, and would reject the whole batch as unavailable.
-        let level = self.node.level().max(Level::TYPES);
-        if let Some(Call { spec, .. }) = calls.iter().find(|call| call.spec.level > level) {
-            boxed(self.levels.require_level(spec.level, &format!("the '{}' command", spec.name))).await?;
-        }
         terms.takes_tail = false;
-        terms.free_bytes = self.node.free_bytes();
-        if self.node.level() < Level::TYPES
-            && let Some(replies) = boxed(self.write_with_checks(context, calls, terms)).await?
-        {
-            return Ok(replies);
-        }
-        let batch = Batch::new(calls, terms.clone());
-        if level < Level::LONG_VALUES && batch.size() > MAX_ROUND_BYTES {
-            boxed(self.levels.require_level(Level::LONG_VALUES, "a command or transaction above 16 MiB"))
-                .await?;
-        }
+        terms.free_bytes = self.node.memory().free_bytes();
+        let batch = if self.levels.is_legacy() {
+            match self.admit_legacy_commands(context, calls, terms).await? {
+                ControlFlow::Break(replies) => return Ok(replies),
+                ControlFlow::Continue(batch) => batch,
+            }
+        } else {
+            Batch::new(calls, terms.clone())
+        };
         self.failover.wait_for_leader(context).await?;
-        let write = async { Ok::<_, Error>(self.node.evaluate(batch, &context.write_options()).await?) };
+        let write =
+            async { Ok::<_, Error>(self.node.writes().evaluate(batch, &context.write_options()).await?) };
         if calls.iter().any(|call| call.spec.flags.has(Flags::FLUSHES)) {
             return boxed(self.audit.audited_clear(context, write, |replies| replies.counts.clears > 0))
                 .await;

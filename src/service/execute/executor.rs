@@ -2,12 +2,9 @@
 
 use std::sync::Arc;
 
-use super::edit_locks::EditLocks;
+use super::legacy_locks::EditLocks;
 use crate::boxed::boxed;
-use crate::model::limits::MAX_KEY_BYTES;
-use crate::model::{
-    Answer, Command, Database, Denial, Key, Level, Listing, Outcome, Principal, Query, Timestamp, Transaction,
-};
+use crate::model::{Answer, Command, Denial, Listing, Outcome, Principal, Query, Timestamp, Transaction};
 use crate::raft::{Consistency, KeyScan, Node, Read, Reply};
 use crate::service::access::{AuditTrail, Authorizer};
 use crate::service::context::Context;
@@ -38,8 +35,8 @@ impl Executor {
         consistency: Consistency,
     ) -> Result<Read, Error> {
         self.access.check_staleness(consistency)?;
-        if self.node.level() < Level::LONG_KEYS {
-            self.check_old_level(last_database(query), longest_key(query)).await?;
+        if self.levels.is_legacy() {
+            self.admit_legacy_read(query).await?;
         }
         let read = self.node.peek_keys(context.principal, query, consistency, context.deadline).await?;
         match denied(&read.answer) {
@@ -56,11 +53,8 @@ impl Executor {
         reads: Vec<(usize, Query)>,
     ) -> Result<Reply, Error> {
         boxed(async move {
-            if self.node.level() < Level::LONG_KEYS {
-                let database = transaction.keys().map(Key::database).max().unwrap_or_default();
-                let read = reads.iter().map(|(_, query)| longest_key(query));
-                self.check_old_level(database, read.fold(transaction.longest_key_bytes(), usize::max))
-                    .await?;
+            if self.levels.is_legacy() {
+                self.admit_legacy_write(&transaction, &reads).await?;
             }
             let needs_look = transaction.principal != Principal::Anonymous || self.node.has_users();
             if needs_look && self.refusal(&transaction, &reads).is_some() {
@@ -88,27 +82,6 @@ impl Executor {
             check_reply(reply, has_commands)
         })
         .await
-    }
-
-    /// Rejects a database or a length of keys that the feature level does not have.
-    async fn check_old_level(&self, database: Database, key_bytes: usize) -> Result<(), Error> {
-        if self.node.level() < Level::TYPES {
-            boxed(self.levels.require_database(database)).await?;
-        }
-        self.check_key_level(key_bytes).await
-    }
-
-    /// Rejects a length of keys that the feature level does not have.
-    pub(crate) async fn check_key_level(&self, key_bytes: usize) -> Result<(), Error> {
-        if key_bytes > MAX_KEY_BYTES {
-            boxed(self.levels.require_level(Level::LONG_KEYS, "a longer key")).await.map_err(|error| {
-                match error {
-                    Error::Conflict(_) => Error::KeyTooLarge(key_bytes),
-                    other => other,
-                }
-            })?;
-        }
-        Ok(())
     }
 
     fn refusal(&self, transaction: &Transaction, reads: &[(usize, Query)]) -> Option<Denial> {
@@ -143,25 +116,6 @@ pub(crate) fn check_reply(reply: Reply, has_commands: bool) -> Result<Reply, Err
         Some(denial) => Err(denial.into()),
         None => Ok(reply),
     }
-}
-
-/// The highest database that a query reads.
-fn last_database(query: &Query) -> Database {
-    match query {
-        Query::Get(key) | Query::Describe(key) => key.database(),
-        Query::Scan { .. } => Database::DEFAULT,
-        Query::Many(queries) => queries.iter().map(last_database).max().unwrap_or_default(),
-    }
-}
-
-/// The length of the longest key that a query names.
-fn longest_key(query: &Query) -> usize {
-    let mut longest = 0;
-    query.all_keys(&mut |key| {
-        longest = key.as_bytes().len().max(longest);
-        true
-    });
-    longest
 }
 
 /// The denial in an answer, if there is one.

@@ -13,7 +13,7 @@ use crate::boxed::boxed;
 use crate::commands::{Call, Counts, Failure, Output, Plan, Protocol, Replies, Results, Shape, Terms};
 use crate::model::limits::{MAX_TRANSACTION_BYTES, MAX_TRANSACTION_COMMANDS, MAX_VALUE_BYTES};
 use crate::model::{
-    Answer, Check, Command, Condition, FailedCheck, Key, Level, Mode, Outcome, Query, Rules, Timestamp,
+    Answer, Check, Command, Condition, FailedCheck, Feature, Key, Mode, Outcome, Query, Rules, Timestamp,
     Transaction, TransactionTooLarge, Version,
 };
 use crate::raft::Reply;
@@ -145,7 +145,7 @@ impl Executor {
         }
         let (mut plan, mut shapes) =
             (Plan::new(max_value_bytes(&self.node), self.node.level()), Vec::with_capacity(calls.len()));
-        if plan.level < Level::LONG_KEYS
+        if !plan.level.has(Feature::LongKeys)
             && calls.iter().any(|call| call.check_key_lengths(plan.level).is_err())
         {
             return None;
@@ -166,18 +166,18 @@ impl Executor {
         // Only a round takes more commands at once than a transaction of the log.
         let is_short = plan.commands.len() + terms.watched.len() <= MAX_TRANSACTION_COMMANDS;
         let fits = match (terms.is_atomic, plan.is_unit) {
-            (true, _) => is_short || plan.level < Level::TYPES,
+            (true, _) => is_short || !plan.level.has(Feature::Rounds),
             (false, true) => is_short,
             // The tag of another shard covers one transaction.
             (false, false) => terms.takes_tail || fitting(&plan.commands) == plan.commands.len(),
         };
         // A shard takes a clear only in a round.
         let clears_shard = self.node.is_sharded() && plan.commands.contains(&Command::Clear);
-        let is_too_large = plan.level >= Level::TAGS
+        let is_too_large = plan.level.has(Feature::MultiSizeCheck)
             && plan.commands.iter().any(|command| command.exceeds(plan.max_value_bytes));
         // Only a round can be staged. The buffer bounds the size of the commands, and takes no time to measure.
         let is_long = calls.first().is_some_and(|call| call.request.buffer_bytes() as u64 > MAX_VALUE_BYTES)
-            && plan.level >= Level::LONG_VALUES
+            && plan.level.has(Feature::LongValues)
             && !plan.commands.is_empty()
             && (plan.is_unit
                 || terms.is_atomic

@@ -100,7 +100,7 @@ impl Executor {
         transaction: &Transaction,
         reads: &[(usize, Query)],
     ) -> Result<usize, Error> {
-        if !self.node.has_memory_for(transaction) {
+        if !self.node.memory().has_memory_for(transaction) {
             return Err(Error::OutOfMemory);
         }
         if reads.is_empty() {

@@ -177,10 +177,10 @@ impl Gate {
     /// Lets requests through to `kv`. Only the first call counts.
     pub fn open(&self, kv: Kv) {
         if let Some(source) = self.info.get() {
-            kv.node.set_info_source(Arc::clone(source));
+            kv.node.scripts().set_info_source(Arc::clone(source));
         }
         let sessions = self.sessions.get().cloned();
-        kv.node.set_clients_handler(Box::new(move |request| {
+        kv.node.peers().set_clients_handler(Box::new(move |request| {
             let sessions = sessions.as_ref().and_then(Weak::upgrade);
             sessions.map(|sessions| sessions.answer_member(request)).unwrap_or_default()
         }));

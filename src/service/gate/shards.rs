@@ -31,7 +31,7 @@ impl Gate {
         let Ok(kv) = self.kv() else { return };
         // Weak, because the gate owns the node.
         let (gate, runtime) = (Arc::downgrade(self), Handle::current());
-        kv.node.answer_shards(Box::new(move |request| {
+        kv.node.peers().answer_shards(Box::new(move |request| {
             let gate = gate.upgrade();
             let response = runtime.spawn(async move { Some(gate?.respond(request).await.ok()?.to_bytes()) });
             // A response without a reply leaves the outcome unknown.
@@ -76,7 +76,7 @@ impl Gate {
         let newer =
             kv.shards.known().filter(|map| map.stored.id == catalog && map.version() > request.version);
         let is_stopping = matches!(reply, Err(Error::Unavailable(_))) && !kv.node.status().ready;
-        let (term, applied_index) = kv.node.tag_base().unwrap_or_default();
+        let (term, applied_index) = kv.node.writes().tag_base().unwrap_or_default();
         Ok(ShardResponse {
             term,
             applied_index,
@@ -162,7 +162,8 @@ impl Kv {
         tag: WriteTag,
     ) -> Result<ShardReply, Error> {
         let replies = |replies| ShardReply::Replies(ExecuteReply::encode(replies));
-        let settlement = self.node.settle_foreign(tag.into(), tag.after_index, context.deadline).await;
+        let settlement =
+            self.node.writes().settle_foreign(tag.into(), tag.after_index, context.deadline).await;
         let reply = match (settlement.ok_or(Error::UnknownOutcome)?, call) {
             (Settlement::NotApplied, _) => Some(ShardReply::Flag(false)),
             (Settlement::Evaluated(bytes), _) => decode_replies(bytes).map(replies),
@@ -241,7 +242,7 @@ impl Kv {
             ShardCall::TakeBackup(()) => ShardReply::Backup(self.backups.lender.lend().await?),
             ShardCall::Backup(request) => ShardReply::Piece(self.backups.lender.answer(request).await?),
             ShardCall::KillScript(()) => {
-                ShardReply::Flag(self.node.kill_script(context.deadline).await.ok_or(Error::NoLeader)?)
+                ShardReply::Flag(self.node.scripts().kill(context.deadline).await.ok_or(Error::NoLeader)?)
             }
             ShardCall::Write(_) | ShardCall::Read(_) | ShardCall::Execute(_) => return Err(MALFORMED),
         })

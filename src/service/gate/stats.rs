@@ -13,7 +13,7 @@ use tokio::time::Instant;
 use super::phase::Gate;
 use crate::boxed::join_all;
 use crate::history::{Durations, FIGURES, FullSample, Sample};
-use crate::model::{Level, NodeId, Principal, Shard, ShardId, Timestamp};
+use crate::model::{Feature, NodeId, Principal, Shard, ShardId, Timestamp};
 use crate::raft::message::{CompactionRequest, HistoryEntry, ShardCall, ShardStats};
 use crate::raft::{StatsReply, StatsRequest, StatsSample};
 use crate::service::context::{Context, Requester};
@@ -167,7 +167,7 @@ impl Gate {
         let Ok(kv) = self.kv() else { return };
         // Weak, because the gate owns the node.
         let gate = Arc::downgrade(self);
-        kv.node.set_stats_source(Box::new(move |request| {
+        kv.node.peers().set_stats_source(Box::new(move |request| {
             let gate = gate.upgrade();
             async move { gate?.local_stats(request).await.ok() }.map(Option::unwrap_or_default).boxed()
         }));
@@ -254,7 +254,7 @@ impl Gate {
             .is_some_and(|asked| asked.only.is_none_or(|only| only == node.status().node.0));
         if is_compacting {
             // It fails only if a compaction is running already.
-            let _ = node.begin_compaction();
+            let _ = node.saver().begin_compaction();
         }
         let traffic = self.traffic.lock();
         Ok(StatsReply {
@@ -272,7 +272,7 @@ impl Gate {
 impl Kv {
     /// The stats of all members of this shard, or of `only`.
     pub(crate) async fn shard_stats(&self, request: StatsRequest, only: Option<NodeId>) -> ShardStats {
-        let members = self.node.member_stats(request, only).await;
+        let members = self.node.peers().member_stats(request, only).await;
         let members = members.into_iter().map(|(node, reply)| (node.0, reply)).collect();
         ShardStats { members, expiring: self.node.store_status().expiring }
     }
@@ -281,9 +281,9 @@ impl Kv {
         if self.shards.is_own(shard) {
             return Ok(self.shard_stats(request, None).await);
         }
-        if self.node.level() < Level::TAGS {
+        if !self.node.level().has(Feature::ShardStats) {
             return Err(Error::Conflict(
-                Level::TAGS.requirement("reading the stats of another shard").into(),
+                Feature::ShardStats.requirement("reading the stats of another shard").into(),
             ));
         }
         let context = Context::of_node(Instant::now() + SHARD_TIMEOUT);

@@ -130,7 +130,7 @@ impl Keys {
     /// The class that an evicted key had. Call it only after [`Error::NotFound`] has shown that the caller may read the key.
     pub(crate) async fn evicted_class(&self, caller: &Requester, key: &Key) -> Option<Class> {
         let context = &Context::new(caller, self.config.request_timeout);
-        let here = || ready(Ok(self.node.evicted_class(key)));
+        let here = || ready(Ok(self.node.readings().evicted_class(key)));
         let call = || ShardCall::Gone(KeyMessage::encode(key));
         let decode = |reply| Ok(Class::named(&reply_of!(reply, Gone)?.class));
         self.router.on_owner(context, || vec![key], here, call, decode).await.ok().flatten()
@@ -143,7 +143,7 @@ impl Keys {
                 index: gone.index,
                 at_ms: gone.at.0,
                 ago_ms,
-                class: self.node.evicted_class(key).map_or("", Class::name).to_owned(),
+                class: self.node.readings().evicted_class(key).map_or("", Class::name).to_owned(),
             }
         })
     }

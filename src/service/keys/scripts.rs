@@ -28,7 +28,7 @@ impl Keys {
     pub(crate) async fn kill_script(&self, caller: &Requester) -> Result<bool, Error> {
         let kill = async {
             let context = &Context::new(caller, self.config.request_timeout);
-            let here = || async { self.node.kill_script(context.deadline).await.ok_or(Error::NoLeader) };
+            let here = || async { self.node.scripts().kill(context.deadline).await.ok_or(Error::NoLeader) };
             let Some(map) = self.shards.known() else { return here().await };
             let kills = map.catalog.shards.iter().map(|shard| async {
                 if self.shards.is_own(shard) {

@@ -2,7 +2,7 @@
 
 use super::batch::{Guesses, Planned, Step, StepDone};
 use super::strings::Keys;
-use crate::model::{Answer, Level, Query, Timestamp};
+use crate::model::{Answer, Feature, Query, Timestamp};
 use crate::raft::{Consistency, Reply};
 use crate::service::context::{Context, Requester};
 use crate::service::error::Error;
@@ -22,7 +22,7 @@ impl Keys {
         let (plan, reply) = loop {
             let kept = if guesses.is_empty() { Vec::new() } else { steps.clone() };
             let mut planned = Planned::new(&caller.principal, steps, &guesses)?;
-            if self.node.level() >= Level::TYPES {
+            if self.node.level().has(Feature::Collections) {
                 planned.require_strings();
             }
             let only_reads = planned.only_reads();

@@ -47,7 +47,7 @@ impl Keys {
     async fn last_ids_here(&self, context: &Context<'_>, keys: &[Key]) -> Result<Vec<StreamId>, Error> {
         let (started, arrival) = (Instant::now(), self.node.now());
         let until = Timestamp(arrival.0 + ESTIMATE_ERROR_MS);
-        let marks = self.node.mark_streams(keys, until);
+        let marks = self.node.waiters().mark_streams(keys, until);
         let consistency = Consistency::Linearizable;
         let view = pin!(self.executor.view(context, || keys.iter().cloned(), consistency));
         let mut view = self.failover.read_with_quorum(started, consistency, view).await?;

@@ -42,16 +42,16 @@ impl Kv {
         self.write_shards(sheet);
         self.write_classes(sheet);
         self.write_databases(sheet);
-        for (peer, round_trip) in self.node.round_trips() {
+        for (peer, round_trip) in self.node.peers().round_trips() {
             sheet.add(&RAFT_PEER_ROUND_TRIP, &[&peer.0.to_string()], round_trip.as_secs_f64());
         }
-        if let Some(bytes) = self.node.container_bytes() {
+        if let Some(bytes) = self.node.memory().container_bytes() {
             sheet.count(&CONTAINER_MEMORY_LIMIT, &[], bytes);
         }
         sheet.count(&WATCHERS, &[], self.watches.watchers.count());
-        sheet.count(&STORE_HELD, &[], self.node.held_bytes().unwrap_or(0));
-        sheet.count(&SETTINGS_UNAPPLIED, &[], self.node.has_unapplied().into());
-        sheet.count(&WATCH_BUFFER, &[], self.node.feed_bytes());
+        sheet.count(&STORE_HELD, &[], self.node.memory().held_bytes().unwrap_or(0));
+        sheet.count(&SETTINGS_UNAPPLIED, &[], self.node.peers().has_unapplied().into());
+        sheet.count(&WATCH_BUFFER, &[], self.node.feed().bytes());
         write_store(sheet, &self.node.store_status(), self.eviction_policy(), &status);
         write_log(sheet, &status);
         write_place(sheet, &status);
@@ -73,7 +73,7 @@ impl Kv {
         sheet.count(&PUSHES, &[], pubsub.pushes);
         sheet.count(&SLOW_SUBSCRIBERS, &[], pubsub.slow_clients);
         sheet.count(&SCRIPTS, &[], self.scripts().0 as u64);
-        for (reason, count) in self.node.script_stops().by_reason() {
+        for (reason, count) in self.node.scripts().stops().by_reason() {
             sheet.count(&SCRIPTS_STOPPED, &[reason], count);
         }
     }
@@ -112,7 +112,7 @@ impl Kv {
     }
 
     fn write_databases(&self, sheet: &mut Sheet) {
-        let databases = self.node.databases();
+        let databases = self.node.readings().databases();
         if databases.iter().all(|(database, ..)| *database != Database::DEFAULT) {
             sheet.count(&DATABASE_KEYS, &["0"], 0);
         }

@@ -124,7 +124,7 @@ impl Kv {
 fn keys(node: &Node, config: Config, past: Option<Arc<StatsHistory>>, quorum_timeout: Duration) -> Keys {
     let access = Arc::new(Authorizer { node: node.clone(), config, configured: Default::default() });
     let audit = Arc::new(AuditTrail { access: access.clone(), logins: Arc::default(), past: past.clone() });
-    audit.logins.passwords.limit(node.sizing().password_hashes());
+    audit.logins.passwords.limit(node.memory().sizing().password_hashes());
     let failover = Arc::new(Failover { node: node.clone(), config, quorum_timeout });
     let levels = Arc::new(Levels { node: node.clone(), config });
     let shards = Arc::new(Shards::new(node.clone(), quorum_timeout));

@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::parts::Kv;
 use crate::history::{Durations, Sample, Slow, SlowDetails};
 use crate::model::limits::MAX_VALUE_BYTES;
-use crate::model::{Database, Found, Level, Policy, Principal, Timestamp};
+use crate::model::{Database, Feature, Found, Level, Policy, Principal, Timestamp};
 use crate::raft::{Base, Saves};
 use crate::service::caller::Caller;
 use crate::service::error::Error;
@@ -29,22 +29,22 @@ impl Kv {
 
     /// The eviction policy, as this node has it.
     pub(crate) fn eviction_policy(&self) -> Policy {
-        self.node.eviction_policy()
+        self.node.readings().eviction_policy()
     }
 
     /// The log index of the last swap of a database that this node has applied, or 0.
     pub(crate) fn last_swap(&self, database: Database) -> u64 {
-        self.node.last_swap(database)
+        self.node.readings().last_swap(database)
     }
 
     /// The progress and the results of this node's snapshots, or of the files of `redis-server`.
     pub(crate) fn saves(&self) -> Saves {
-        self.redis.as_ref().map_or_else(|| self.node.saves(), |redis| redis.saves())
+        self.redis.as_ref().map_or_else(|| self.node.saver().saves(), |redis| redis.saves())
     }
 
     /// The oldest state that can be rebuilt from this node's files.
     pub(crate) fn oldest_state(&self) -> Option<Base> {
-        self.node.oldest_state()
+        self.node.saver().oldest_state()
     }
 
     /// The stored scripts and their bytes, as this node has them.
@@ -55,7 +55,7 @@ impl Kv {
 
     /// Ends each script after a short time, or lets scripts run in full again.
     pub(crate) fn set_scripts_stopping(&self, is_stopping: bool) {
-        self.node.script_stops().set_stopping(is_stopping);
+        self.node.scripts().stops().set_stopping(is_stopping);
     }
 
     /// The accounted bytes of all libraries.
@@ -72,12 +72,12 @@ impl Kv {
     /// Each database that has keys on this node, with their number and the number of those with a deadline.
     pub(crate) fn databases(&self, principal: &Principal) -> Result<Vec<(Database, u64, u64)>, Error> {
         self.access.knows(principal)?;
-        Ok(self.node.databases())
+        Ok(self.node.readings().databases())
     }
 
     /// Whether this node knows that the cluster has collections and databases.
     pub(crate) fn has_types(&self) -> bool {
-        self.node.level() >= Level::TYPES
+        self.node.level().has(Feature::Collections)
     }
 
     /// How often this node read a value in the last second: an estimate from a sample.
@@ -113,21 +113,21 @@ impl Kv {
 
     /// Whether this node lacks the memory for any growth of the store.
     pub(crate) fn is_container_full(&self) -> bool {
-        self.node.free_bytes() == 0
+        self.node.memory().free_bytes() == 0
     }
 
     /// The most accounted bytes after any entry since the start, or since [`Kv::reset_peak_bytes`].
     pub(crate) fn peak_bytes(&self) -> u64 {
-        self.node.peak_bytes()
+        self.node.readings().peak_bytes()
     }
 
     pub(crate) fn reset_peak_bytes(&self) {
-        self.node.reset_peak_bytes();
+        self.node.readings().reset_peak_bytes();
     }
 
     /// An estimate of the mean time to live in a database, of this node's keys that have one.
     pub(crate) fn mean_ttl_ms(&self, database: Database) -> u64 {
-        self.node.mean_ttl_ms(database)
+        self.node.readings().mean_ttl_ms(database)
     }
 
     /// A random number that tells this process from all others.
@@ -201,12 +201,12 @@ impl Kv {
 
     /// Whether this node has the memory to receive a long request of `bytes`. It may wait briefly for that.
     pub(crate) async fn has_memory_to_receive(&self, bytes: usize) -> bool {
-        self.node.has_memory_to_receive(bytes).await
+        self.node.memory().has_memory_to_receive(bytes).await
     }
 
     /// The memory that a command may take while it runs.
     pub(crate) fn spare_bytes(&self) -> u64 {
-        self.node.spare_bytes()
+        self.node.memory().spare_bytes()
     }
 
     /// Whether there has ever been a second shard or a placement rule.

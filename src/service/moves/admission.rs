@@ -8,7 +8,8 @@ use tokio::time::{Instant, sleep};
 use super::catalog::{DETAILS, Moves, addresses, check_rules_at_rest, conflict, state_of};
 use crate::boxed::join_all;
 use crate::model::{
-    Catalog, Level, Operation, Outcome, Phase, RegistryChange, Rule, Shard, ShardId, ShardState, SlotSet,
+    Catalog, Feature, Level, Operation, Outcome, Phase, RegistryChange, Rule, Shard, ShardId, ShardState,
+    SlotSet,
 };
 use crate::raft::message::StatusReply;
 use crate::raft::{CallError, Rejection};
@@ -175,7 +176,7 @@ impl Moves {
         let has_joined = self.change_shard(shard, join).await? == Outcome::Configured;
         if has_joined {
             self.shards.copy_accounts_to(shard, Instant::now() + ADMISSION_TIMEOUT).await?;
-            let has_seeds = self.node.level() >= Level::CLASSES;
+            let has_seeds = self.node.level().has(Feature::RegistryOperations);
             if has_seeds {
                 // The new shard may have seeds of its own.
                 self.change_shard(shard, Operation::Registry(RegistryChange::Redelivery(false))).await?;
@@ -255,10 +256,10 @@ impl Moves {
         }
         if id != ShardId::FIRST {
             self.shards.copy_accounts_to(listed, self.patience()).await?;
-            if status.level >= u32::from(Level::TAGS.0) {
+            if Feature::Functions.is_in(status.level) {
                 self.copy_libraries_to(listed).await?;
             }
-            if status.level >= u32::from(Level::CLASSES.0) && self.node.level() >= Level::CLASSES {
+            if Feature::EvictionRules.is_in(status.level) && self.node.level().has(Feature::EvictionRules) {
                 self.shards.copy_eviction_rules(Some(listed), self.patience()).await?;
             }
         }
@@ -280,7 +281,7 @@ impl Moves {
 
     /// Replaces the libraries that a cluster has brought along.
     async fn copy_libraries_to(&self, shard: &Shard) -> Result<(), Error> {
-        if self.node.level() < Level::TAGS {
+        if !self.node.level().has(Feature::Functions) {
             return Ok(());
         }
         self.shards.copy_libraries_to(shard, self.patience()).await

@@ -16,7 +16,7 @@ use tokio::time::{Instant, sleep};
 
 use super::catalog::{Moves, check_rules_at_rest, conflict, state_of};
 use crate::boxed::{join_all, try_join_all};
-use crate::model::{Catalog, KeyScope, Level, Operation, Outcome, Phase, Placement, Rule, Rules, Shard};
+use crate::model::{Catalog, Feature, KeyScope, Operation, Outcome, Phase, Placement, Rule, Rules, Shard};
 use crate::raft::message::StatusRequest;
 use crate::service::error::Error;
 
@@ -120,11 +120,11 @@ impl Moves {
             if status.is_detached {
                 return conflict(format!("shard {} must be readmitted first", shard.id));
             }
-            if status.level < u32::from(Level::TAGS.0) {
+            if !Feature::PlacementRules.is_in(status.level) {
                 return conflict(format!(
                     "shard {}: {}",
                     shard.id,
-                    Level::TAGS.requirement("a placement rule")
+                    Feature::PlacementRules.requirement("a placement rule")
                 ));
             }
             Ok(())

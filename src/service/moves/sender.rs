@@ -88,7 +88,7 @@ impl<'a> Sender<'a> {
             attempt,
             slots,
             term: moves.node.leading_term(),
-            index: moves.node.feed_end().index,
+            index: moves.node.feed().end().index,
             changed: BTreeSet::new(),
             chunks: 0,
             pending: Vec::new(),
@@ -253,7 +253,7 @@ impl<'a> Sender<'a> {
         }
         let map = self.moves.shards.map()?;
         let missed = |_| retry("writes have outrun the event feed: raise watch.buffer_bytes");
-        while let Some(events) = self.moves.node.feed_seek(&mut self.index).map_err(missed)? {
+        while let Some(events) = self.moves.node.feed().seek(&mut self.index).map_err(missed)? {
             for header in events.headers() {
                 let key = events.key(header);
                 if header.cause == Cause::Clear {

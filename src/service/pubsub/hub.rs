@@ -113,7 +113,7 @@ impl Hub {
     ) -> u64 {
         let mut state = self.state.lock();
         if state.next_index.is_none() {
-            state.next_index = Some(node.feed_end().index);
+            state.next_index = Some(node.feed().end().index);
             tokio::spawn(boxed(Arc::clone(self).run(node.clone(), monitor())));
         }
         state.last_id += 1;
@@ -124,7 +124,7 @@ impl Hub {
 
     /// Dispatches all entries that this node has applied. Returns the index of the next one.
     pub(super) async fn catch_up(&self, node: &Node) -> u64 {
-        let end = node.feed_end().index;
+        let end = node.feed().end().index;
         loop {
             match self.state.lock().dispatch_next(node) {
                 Some(next) if next < end => {}
@@ -178,7 +178,7 @@ impl Hub {
         while !monitor.is_behind() {
             let next = self.catch_up(node).await;
             tokio::select! {
-                () = node.feed_reached(next) => {}
+                () = node.feed().reached(next) => {}
                 () = monitor.changed() => {}
             }
         }
@@ -217,7 +217,7 @@ impl State {
     /// Dispatches the next entry that has events, if there is one. Returns the index after it.
     fn dispatch_next(&mut self, node: &Node) -> Option<u64> {
         let mut index = self.next_index?;
-        let found = node.feed_seek(&mut index);
+        let found = node.feed().seek(&mut index);
         self.refresh_permits(node);
         match found {
             Ok(Some(events)) => {
@@ -230,7 +230,7 @@ impl State {
                     "this node has missed events, so it closes its subscribers and tracking clients"
                 );
                 self.routes.retain(|_| false);
-                index = node.feed_end().index;
+                index = node.feed().end().index;
             }
         }
         self.next_index = Some(index);

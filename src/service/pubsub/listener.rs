@@ -67,7 +67,7 @@ impl Listener {
             self.bytes += NAME_BYTES + name.len();
             let mut state = self.hub.state.lock();
             // Under the lock, so that no later entry has been dispatched yet.
-            let from_index = self.node.feed_end().index;
+            let from_index = self.node.feed().end().index;
             state.routes.subscribe(self.id, (scope, &name), from_index);
         }
     }
@@ -105,7 +105,7 @@ impl Listener {
         routes.monitors.insert(self.id);
         routes.check_monitors();
         let (hub, node) = (Arc::clone(&self.hub), self.node.clone());
-        self.node.tap().set(Some(Arc::new(move |request: &Request<'_>| {
+        self.node.scripts().tap().set(Some(Arc::new(move |request: &Request<'_>| {
             hub.show_monitors(&node, monitor_line("lua", request, |_| false));
         })));
     }
@@ -164,7 +164,7 @@ impl Drop for Listener {
         let routes = &mut self.hub.state.lock().routes;
         routes.clients.remove(&self.id);
         if routes.monitors.remove(&self.id) && routes.monitors.is_empty() {
-            self.node.tap().set(None);
+            self.node.scripts().tap().set(None);
         }
         for scope in Scope::ALL {
             self.names(scope).iter().for_each(|name| routes.unsubscribe(self.id, (scope, name)));

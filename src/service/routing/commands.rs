@@ -139,7 +139,7 @@ impl Route<'_> {
                 if bytes > node.level().max_batch_bytes() {
                     return Err(WriteError::TooLarge.into());
                 }
-                if !node.has_memory_to_receive(bytes).await {
+                if !node.memory().has_memory_to_receive(bytes).await {
                     return Ok(Replies::rejected(&batch, &Fault::NoSpareMemory.into()));
                 }
             }

@@ -100,6 +100,7 @@ impl Router {
     ) -> Result<u64, Error> {
         let own = self
             .node
+            .readings()
             .databases()
             .iter()
             .find(|(known, ..)| *known == database)

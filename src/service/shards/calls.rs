@@ -152,7 +152,8 @@ impl Shards {
         deadline: Instant,
     ) -> Result<Result<StatusReply, Error>, CallError> {
         let mut request = ShardRequest { call: Some(ShardCall::Status(asked)), ..ShardRequest::default() };
-        let response = exchange(&self.node.shard_link(address)?, &mut request, false, deadline).await?;
+        let response =
+            exchange(&self.node.peers().shard_link(address)?, &mut request, false, deadline).await?;
         Ok(response.reply.ok_or(Error::Internal).and_then(decode).and_then(|reply| reply_of!(reply, Status)))
     }
 

@@ -7,7 +7,7 @@ use tokio::time::Instant;
 
 use super::directory::Shards;
 use super::wire::{MALFORMED, reply_of};
-use crate::model::{EvictionRules, Level, Operation, Outcome, RegistryChange, Shard, ShardId};
+use crate::model::{EvictionRules, Feature, Operation, Outcome, RegistryChange, Shard, ShardId};
 use crate::raft::Consistency;
 use crate::raft::message::{EvictionReply, ShardCall, StatusReply};
 use crate::service::context::Context;
@@ -87,7 +87,7 @@ impl Shards {
         let differs = |status: StatusReply| {
             !status.is_detached && status.eviction_rules != self.node.registry().eviction_hash()
         };
-        if self.node.level() >= Level::CLASSES && status.is_some_and(differs) {
+        if self.node.level().has(Feature::EvictionRules) && status.is_some_and(differs) {
             self.copy_eviction_rules(None, deadline).await?;
         }
         Ok(())

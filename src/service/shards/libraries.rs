@@ -8,7 +8,7 @@ use tokio::time::Instant;
 use super::directory::Shards;
 use super::wire::reply_of;
 use crate::boxed::join_all;
-use crate::model::{Level, Operation, Outcome, Phase, RegistryChange, Shard, ShardId};
+use crate::model::{Feature, Operation, Outcome, Phase, RegistryChange, Shard, ShardId};
 use crate::raft::Consistency;
 use crate::raft::message::{LibrariesRequest, RecordsReply, ShardCall, StatusRequest};
 use crate::service::context::Context;
@@ -20,7 +20,7 @@ impl Shards {
     /// Fails if a shard is below the level of functions. Only shard 0 has to respond.
     pub(crate) async fn check_library_level(&self, deadline: Instant) -> Result<(), Error> {
         let map = self.map()?;
-        let has_level = |level: u32| level >= u32::from(Level::TAGS.0);
+        let has_level = |level: u32| Feature::Functions.is_in(level);
         for shard in &map.catalog.shards {
             if self.last_status(shard).is_some_and(|status| has_level(status.level)) {
                 continue;
@@ -28,7 +28,7 @@ impl Shards {
             match self.status(shard, CONFIRMED, deadline).await {
                 Ok(status) if !has_level(status.level) => {
                     let subject = format!("for functions, shard {}", shard.id);
-                    return Err(Error::Conflict(Level::TAGS.requirement(&subject).into()));
+                    return Err(Error::Conflict(Feature::Functions.requirement(&subject).into()));
                 }
                 Err(error) if shard.id == ShardId::FIRST => return Err(error),
                 _ => {}
@@ -84,8 +84,8 @@ impl Shards {
         while Instant::now() < deadline {
             // This state is read before that of shard 0, so the change never leads to an older one.
             self.node.barrier(Consistency::Linearizable, deadline).await?;
-            if self.node.level() < Level::TAGS {
-                return Err(Error::Conflict(Level::TAGS.requirement("a library").into()));
+            if !self.node.level().has(Feature::Functions) {
+                return Err(Error::Conflict(Feature::Functions.requirement("a library").into()));
             }
             let registry = self.node.registry();
             let own = registry.libraries();

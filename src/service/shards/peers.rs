@@ -49,7 +49,7 @@ impl Peers {
         if let Some(link) = links.get(address) {
             return Ok(link.clone());
         }
-        let link = node.shard_link(address)?;
+        let link = node.peers().shard_link(address)?;
         links.insert(address.to_owned(), link.clone());
         Ok(link)
     }

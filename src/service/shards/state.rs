@@ -54,7 +54,7 @@ impl Shards {
         let mut status = StatusReply {
             cluster: self.node.identity().0.into(),
             leader: self.node.contact().leader().unwrap_or(0),
-            feed_end: self.node.feed_end().index,
+            feed_end: self.node.feed().end().index,
             cross_slot_requests: crossings.iter().map(|(_, count)| count).sum(),
             epoch: self.node.shard().map_or(0, |state| state.catalog.epoch),
             ..StatusReply::default()

@@ -28,15 +28,15 @@ impl Subscriptions {
         let mut next = match request.from {
             None => {
                 let age_ms = request.max_age_ms.saturating_add(arrival.elapsed().as_millis() as u64);
-                self.node.feed_since(Timestamp(self.node.now().0.saturating_sub(age_ms)))
+                self.node.feed().since(Timestamp(self.node.now().0.saturating_sub(age_ms)))
             }
-            Some(0) => self.node.feed_since_join(),
+            Some(0) => self.node.feed().since_join(),
             Some(from) => from,
         };
         let (mut entries, mut bytes) = (Vec::new(), 0);
         loop {
             while bytes < REPLY_BYTES
-                && let Some(events) = self.node.feed_seek(&mut next)?
+                && let Some(events) = self.node.feed().seek(&mut next)?
             {
                 if let Some(entry) = followed(next, &events, request) {
                     bytes += events.bytes();
@@ -45,8 +45,8 @@ impl Subscriptions {
                 next += 1;
             }
             let is_done = !entries.is_empty() || !request.waits || Instant::now() >= until;
-            if is_done || timeout_at(until, self.node.feed_reached(next)).await.is_err() {
-                return Ok(FollowReply { entries, next, end: self.node.feed_end().index });
+            if is_done || timeout_at(until, self.node.feed().reached(next)).await.is_err() {
+                return Ok(FollowReply { entries, next, end: self.node.feed().end().index });
             }
         }
     }

@@ -65,7 +65,7 @@ impl Subscriptions {
 
     /// Whether a client of this node is in MONITOR. It costs one relaxed load.
     pub(crate) fn is_monitored(&self) -> bool {
-        self.node.tap().is_on()
+        self.node.scripts().tap().is_on()
     }
 
     /// Shows a command of the client at `source` to the clients in MONITOR, without the words that `is_secret` names.

@@ -34,7 +34,7 @@ pub(crate) struct Watches {
 impl Watches {
     /// A position from which a watch misses no change that later reads on this node do not see.
     pub(crate) fn position(&self) -> Bookmark {
-        self.known_bookmark().unwrap_or_else(|| self.node.feed_end().into())
+        self.known_bookmark().unwrap_or_else(|| self.node.feed().end().into())
     }
 
     /// A page of keys, with a position for a watch. A filter by type may leave the page short or empty.
@@ -63,7 +63,7 @@ impl Watches {
     fn known_bookmark(&self) -> Option<Bookmark> {
         let map = self.shards.known()?;
         let position = |shard: &Shard| match self.shards.is_own(shard) {
-            true => Some(self.node.feed_end()),
+            true => Some(self.node.feed().end()),
             false => Some(Position::before(shard.cluster, self.shards.last_status(shard)?.feed_end)),
         };
         Bookmark::new(map.catalog.layout, &map.owners().map(position).collect::<Option<Vec<_>>>()?)

@@ -190,9 +190,9 @@ impl Watches {
         let wait = if request.is_immediate { Duration::ZERO } else { POLL_TIME };
         let until = deadline.min(Instant::now() + wait);
         self.node.barrier(Consistency::Linearizable, deadline).await?;
-        let end = self.node.feed_end();
+        let end = self.node.feed().end();
         let start = if request.after.is_empty() { end } else { request.after.parse()? };
-        let mut reader = self.node.feed_reader(watch.keys.prefix(), start);
+        let mut reader = self.node.feed().reader(watch.keys.prefix(), start);
         reader.peek()?;
         let events = loop {
             let mut events = if request.waits { watch.read(&mut reader)? } else { Vec::new() };

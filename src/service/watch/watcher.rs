@@ -95,13 +95,13 @@ impl Watcher {
         let source = if watches.node.is_sharded() {
             Source::Shards(Box::new(boxed(Polls::start(&watches, context, &request)).await?))
         } else {
-            let end = watches.node.feed_end();
+            let end = watches.node.feed().end();
             let start = request.after.clone().unwrap_or(end.into());
             if start != start.first.into() || start.first.cluster != end.cluster {
                 return Err(Error::Compacted);
             }
             let mut reader =
-                watches.node.feed_reader(Bytes::copy_from_slice(&request.keys.prefix()), start.first);
+                watches.node.feed().reader(Bytes::copy_from_slice(&request.keys.prefix()), start.first);
             reader.peek()?;
             Source::Feed(reader)
         };
@@ -161,7 +161,7 @@ impl Watcher {
     /// before the watch started.
     pub(crate) async fn page(mut self, limit: usize, wait: Duration) -> Result<Changes, Error> {
         let started = Instant::now();
-        let end = self.watches.node.feed_end().index;
+        let end = self.watches.node.feed().end().index;
         let mut page =
             Changes { events: Vec::new(), position: self.source.position(), waited: Duration::ZERO };
         let mut bytes = 0;

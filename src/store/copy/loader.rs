@@ -8,7 +8,7 @@ use super::invalid::Invalid;
 use super::parts::Assembler;
 use crate::model::codec::AccountRecord;
 use crate::model::limits::{MAX_DEADLINE_MS, MAX_RESULT_BYTES, MAX_VALUE_BYTES};
-use crate::model::{Class, Database, Level, RegistryChange, ShardState, Slot};
+use crate::model::{Class, Database, Feature, Level, RegistryChange, ShardState, Slot};
 use crate::store::Globals;
 use crate::store::accounts::Accounts;
 use crate::store::keyspace::{Address, Databases, Keyspace, Payload, Stamp, WINDOW};
@@ -74,8 +74,10 @@ impl Loader {
     /// Adds a record that holds a part of a collection.
     pub(crate) fn push_part(&mut self, record: RecordRef<'_>) -> Result<(), Invalid> {
         match self.assembler.push(&record)? {
-            Some(_) if self.globals.level < Level::TYPES => Err(Invalid::Record),
-            Some(hash) if hash.has_deadlines() && self.globals.level < Level::TAGS => Err(Invalid::Record),
+            Some(_) if !self.globals.level.has(Feature::Collections) => Err(Invalid::Record),
+            Some(hash) if hash.has_deadlines() && !self.globals.level.has(Feature::FieldTtls) => {
+                Err(Invalid::Record)
+            }
             Some(collection) => self.push_value(RecordRef { value: &[], ..record }, collection.into()),
             None => Ok(()),
         }
@@ -148,15 +150,16 @@ fn link(keyspace: &mut Keyspace, order: &mut [(u64, Address)]) -> Result<(), Inv
 pub(super) fn validate(globals: &Globals, record: &RecordRef<'_>) -> Result<(Database, Slot), Invalid> {
     // A move stages a long value with its key and framing.
     let max_bytes =
-        if globals.level < Level::LONG_VALUES { MAX_VALUE_BYTES } else { MAX_RESULT_BYTES as u64 };
+        if globals.level.has(Feature::LongValues) { MAX_RESULT_BYTES as u64 } else { MAX_VALUE_BYTES };
     let is_valid = globals.level.allows_key(record.key)
         && record.value.len() as u64 <= max_bytes
         && (1..=globals.revision).contains(&record.version.0)
         && (1..=globals.recency).contains(&record.recency.position())
         && Class::from_code(record.recency.class_code())
-            .is_some_and(|class| class == Class::Normal || globals.level >= Level::CLASSES)
+            .is_some_and(|class| class == Class::Normal || globals.level.has(Feature::EvictionRules))
         && record.deadline.is_none_or(|deadline| (1..=MAX_DEADLINE_MS).contains(&deadline.0));
-    let exists =
-        |(database, _): &(Database, Slot)| *database == Database::DEFAULT || globals.level >= Level::TYPES;
+    let exists = |(database, _): &(Database, Slot)| {
+        *database == Database::DEFAULT || globals.level.has(Feature::Databases)
+    };
     Database::locate(record.slot).filter(|place| is_valid && exists(place)).ok_or(Invalid::Record)
 }

@@ -3,7 +3,7 @@
 use super::entry::Fault;
 use super::state::View;
 use crate::model::limits::{MAX_RESULT_BYTES, MAX_ROUND_BYTES, MAX_STAGED_BYTES, MAX_TRANSACTION_BYTES};
-use crate::model::{Ceiling, Class, Command, Key, Kind, Level, Mutation};
+use crate::model::{Ceiling, Class, Command, Feature, Key, Kind, Mutation};
 
 /// The memory of an open key, with its place in the map.
 const OPENED_BYTES: usize = 400;
@@ -52,7 +52,7 @@ impl View<'_> {
 
     /// Whether the ceiling lets the finished unit grow the store.
     pub(super) fn fits_below_ceiling(&self) -> bool {
-        let Some(ceiling) = self.space.ceiling.filter(|_| self.level >= Level::LAST_RESORT) else {
+        let Some(ceiling) = self.space.ceiling.filter(|_| self.level.has(Feature::LastResort)) else {
             return true;
         };
         let mut keys = self.mutations[self.mark.mutations..].iter().flat_map(Mutation::keys);
@@ -83,7 +83,7 @@ impl View<'_> {
     /// Checks the view with this many more bytes of mutations.
     pub(super) fn check_growth(&self, bytes: usize) -> Result<(), Fault> {
         let log_bytes = self.log_bytes + bytes;
-        let (max_log_bytes, stated_bytes) = match self.level >= Level::TAGS {
+        let (max_log_bytes, stated_bytes) = match self.level.has(Feature::StagedRounds) {
             true => (MAX_STAGED_BYTES, MAX_RESULT_BYTES),
             false => (MAX_ROUND_BYTES, MAX_TRANSACTION_BYTES),
         };

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::entry::{Entry, Fault, Value};
 use super::state::View;
 use crate::model::limits::MAX_TRANSACTION_BYTES;
-use crate::model::{Edit, Elements, HeldPop, Key, Kind, Level, Mutation, Receipts, RegistryChange};
+use crate::model::{Edit, Elements, Feature, HeldPop, Key, Kind, Mutation, Receipts, RegistryChange};
 use crate::store::pops::cost_of_pop;
 use crate::store::undone::RECORD_COST;
 
@@ -20,14 +20,15 @@ impl View<'_> {
         is_head: bool,
     ) -> Result<(), Fault> {
         let renewed = self.now;
-        if let Some(id) = self.pop_id.take().filter(|_| self.level >= Level::TAGS && !ranks.is_empty())
+        if let Some(id) =
+            self.pop_id.take().filter(|_| self.level.has(Feature::HeldPops) && !ranks.is_empty())
             && !self.lacks_prefix(key)
             && let Some(Entry { value: Value::Collection(all), deadline }) = self.peek(key)?
         {
             let elements = Elements::from_pairs(all.range(ranks.clone()));
             let pop = HeldPop { id, renewed, key: key.clone(), kind, deadline: *deadline, is_head, elements };
             // Below that level, a snapshot holds a pop in one block.
-            if self.level < Level::LONG_VALUES && pop.elements.as_bytes().len() > MAX_TRANSACTION_BYTES {
+            if !self.level.has(Feature::LongValues) && pop.elements.as_bytes().len() > MAX_TRANSACTION_BYTES {
                 return Err(self.fail(Fault::TooLarge(MAX_TRANSACTION_BYTES)));
             }
             self.change_registry(RegistryChange::HoldPop(Box::new(pop)));
@@ -44,7 +45,7 @@ impl View<'_> {
 
     /// Takes effect at the end of the round, so no command of the round sees a returned element.
     pub(crate) fn settle_pops(&mut self, receipts: Receipts) {
-        if self.level >= Level::TAGS {
+        if self.level.has(Feature::HeldPops) {
             self.change_registry(RegistryChange::SettlePops(Box::new(receipts)));
         }
     }

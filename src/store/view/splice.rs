@@ -4,7 +4,7 @@ use bytes::Bytes;
 
 use super::entry::{Entry, Fault, Value};
 use super::state::{View, opened};
-use crate::model::{Access, Key, Level, Mutation, Patch};
+use crate::model::{Access, Feature, Key, Mutation, Patch};
 use crate::store::hash::has_blocks;
 
 /// A string keeps one patch pending for this many bytes. Beyond that, a copy is cheaper than a search of the patches.
@@ -75,7 +75,9 @@ impl View<'_> {
         pending.patches.extend_from_slice(patches);
         pending.added += added;
         // Below level 4, the view's own strings go to the log.
-        if pending.patches.len() > (length + added).div_ceil(BYTES_PER_PATCH) || self.level < Level::TYPES {
+        if pending.patches.len() > (length + added).div_ceil(BYTES_PER_PATCH)
+            || !self.level.has(Feature::Rounds)
+        {
             self.show_pending(key);
         }
     }

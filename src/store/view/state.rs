@@ -11,8 +11,8 @@ use super::reads::Reads;
 use super::space::Space;
 use crate::model::limits::MAX_READ_BYTES;
 use crate::model::{
-    Access, Check, Database, Denial, HashSlot, Key, KeyScope, Kind, Level, Mutation, PopId, ShardState,
-    Timestamp, Touch,
+    Access, Check, Database, Denial, Feature, HashSlot, Key, KeyScope, Kind, Level, Mutation, PopId,
+    ShardState, Timestamp, Touch,
 };
 use crate::store::accounts::Permit;
 use crate::store::collection::Collection;
@@ -334,7 +334,7 @@ impl<'a> View<'a> {
     pub(super) fn admit(&mut self, access: Access, key: &Key) -> Result<(), Fault> {
         self.authorize(access, key.as_bytes())?;
         self.locate(key.database(), key.as_bytes())?;
-        if key.database() != Database::DEFAULT && self.level < Level::TYPES {
+        if key.database() != Database::DEFAULT && !self.level.has(Feature::Databases) {
             return Err(Fault::Level);
         }
         if access == Access::Read && self.level.allows_key(key.as_bytes()) {

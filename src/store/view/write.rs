@@ -5,7 +5,7 @@ use bytes::Bytes;
 use super::entry::{Entry, Fault, Stored, Value};
 use super::state::{Opened, View, Written, opened};
 use crate::model::{
-    Access, Class, Command, Condition, Database, Edit, Expiry, Key, Kind, Level, Mutation, Outcome,
+    Access, Class, Command, Condition, Database, Edit, Expiry, Feature, Key, Kind, Mutation, Outcome,
     Timestamp, Version,
 };
 use crate::store::pops::deleted_key;
@@ -76,7 +76,7 @@ impl View<'_> {
 
     /// Removes a key that is [evictable](View::evictable). Below level 7, it counts as deleted.
     pub(crate) fn evict(&mut self, key: &Key) -> Result<(), Fault> {
-        if self.level < Level::CEILING {
+        if !self.level.has(Feature::Ceiling) {
             return self.delete(key).map(drop);
         }
         self.mutate(Mutation::Evict(key.clone()));

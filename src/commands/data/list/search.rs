@@ -7,7 +7,7 @@ use bytes::Bytes;
 use super::end::End;
 use crate::commands::protocol::{Args, Failure, Output, Request, integer};
 use crate::commands::spec::{Family, row};
-use crate::model::{Edit, Element, Elements, Kind, Level};
+use crate::model::{Edit, Element, Elements, Feature, Kind, Level};
 use crate::store::{Collection, Fault, View};
 
 #[rustfmt::skip]
@@ -147,7 +147,8 @@ fn linsert(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> R
 
 fn lrem(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
     let (from, count) = directed(request.integer(2)?);
-    let (key, element, may_filter) = (request.key(1)?, request.word(3), view.level() >= Level::TAGS);
+    let (key, element, may_filter) =
+        (request.key(1)?, request.word(3), view.level().has(Feature::ListFilters));
     let list = view.collection(&key, Kind::List)?;
     let mut matches =
         Matches { max_runs: if may_filter { MAX_RUNS } else { usize::MAX }, ..Matches::default() };

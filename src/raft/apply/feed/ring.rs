@@ -127,6 +127,10 @@ impl Feed {
         // Declared first, so that large values are freed after the lock is released.
         let mut dropped = Vec::new();
         let mut ring = self.0.lock();
+        debug_assert!(
+            index == 0 || index >= ring.end,
+            "the feed gets each entry once, in the order of the log"
+        );
         ring.end = index + 1;
         let Some(events) = events else { return };
         if events.headers().iter().any(|header| header.cause == Cause::Clear) {

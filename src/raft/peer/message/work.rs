@@ -8,8 +8,8 @@ use super::batch::{BatchMessage, RepliesMessage};
 use super::forward::{Forwarded, ItemMessage, Parts, ReadAt, frames};
 use crate::commands::{Batch, Replies};
 use crate::model::{
-    Database, Demand, Key, Kind, Level, Listing, LogEntry, Mode, Principal, Query, StreamId, Timestamp,
-    Transaction, codec,
+    Database, Demand, Feature, Key, Kind, Level, Listing, LogEntry, Mode, Principal, Query, StreamId,
+    Timestamp, Transaction, codec,
 };
 use crate::raft::proposal::Reply;
 use crate::store::KeyScan;
@@ -181,7 +181,7 @@ impl ListReply {
     pub(crate) fn encode((listing, now): (Listing, Timestamp), level: Level) -> ListReply {
         let (items, kinds) =
             listing.items.iter().map(|(item, kind)| (ItemMessage::from(item), *kind as u8)).unzip();
-        let passed_percent = if level >= Level::TAGS { listing.passed_percent.into() } else { 0 };
+        let passed_percent = if level.has(Feature::ScanProgress) { listing.passed_percent.into() } else { 0 };
         ListReply { items, kinds, cursor: listing.cursor, now_ms: now.0, passed_percent }
     }
 

@@ -9,7 +9,7 @@ use tokio::time::{Instant, sleep_until, timeout_at};
 
 use crate::boxed::boxed;
 use crate::commands::{Failure, Output, Request, wait_timeout};
-use crate::model::Level;
+use crate::model::Feature;
 use crate::resp::session::Session;
 use crate::service::{ClusterView, Kv};
 
@@ -94,7 +94,7 @@ pub(in crate::resp::control) async fn wait_for_disks(
 /// Whether the client's writes are in this shard, and all its members know the request to sync.
 fn can_sync(session: &Session, kv: &Kv) -> bool {
     (!kv.shards.is_split() || session.is_on_cluster_port())
-        && (kv.level_in_force() >= Level::CEILING || kv.members.peer_addresses().len() == 1)
+        && (kv.level_in_force().has(Feature::LogSync) || kv.members.peer_addresses().len() == 1)
 }
 
 /// Asks each member to sync its log once it has the leader's present entries, until enough have done so.

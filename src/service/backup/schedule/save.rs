@@ -15,7 +15,7 @@ use tokio::time::Instant;
 use super::prefix::Prefix;
 use crate::boxed::try_join_all;
 use crate::bucket::{Folder, Name, Saved, Upload};
-use crate::model::{BackupLine, Level, Operation, Phase, RegistryChange};
+use crate::model::{BackupLine, Feature, Operation, Phase, RegistryChange};
 use crate::raft::message::StatusRequest;
 use crate::service::backup::whole::Backups;
 use crate::service::error::Error;
@@ -60,7 +60,7 @@ impl Backups {
 
     /// Below level 6 the store has no place for the record.
     pub(super) async fn record_line(&self, record: BackupLine) -> io::Result<()> {
-        if self.node.level() >= Level::CLASSES && self.node.registry().backup_line != Some(record) {
+        if self.node.level().has(Feature::BackupLines) && self.node.registry().backup_line != Some(record) {
             let change = Operation::Registry(RegistryChange::BackupLine(Box::new(record)));
             self.shards.change_here(change, Instant::now() + TIMEOUT).await.map_err(io::Error::other)?;
         }

@@ -7,16 +7,16 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::error::{OpenError, Retired};
 use super::identity::{ADMIN_SOCKET, Directory, FORMAT, NODE};
 use crate::disk::Ballast;
-use crate::raft::member::hex;
-use crate::raft::{OpenError, Retired};
+use crate::member::hex;
 use crate::wal;
 
 const RETIRED: &str = "retired.json";
 
 /// Files that stay where they are when the others move aside.
-pub(super) const KEPT_IN_PLACE: [&str; 4] = ["lock", "history", ADMIN_SOCKET, Ballast::NAME];
+pub(crate) const KEPT_IN_PLACE: [&str; 4] = ["lock", "history", ADMIN_SOCKET, Ballast::NAME];
 
 /// Prefix of the directory for the files of a node that has left.
 const RETIRED_PREFIX: &str = "retired-";
@@ -71,7 +71,7 @@ impl Directory {
 
     /// Moves the files of a node that has left aside, and with `rejoin` those of a node that was removed. Refuses
     /// the directory of any other retired node. Call this with the lock.
-    pub(super) fn check_retired(&self, rejoin: bool) -> Result<(), OpenError> {
+    pub(crate) fn check_retired(&self, rejoin: bool) -> Result<(), OpenError> {
         let Some(mark) = self.read::<RetiredFile>(RETIRED)?.filter(|mark| mark.is_done) else {
             return Ok(());
         };
@@ -99,7 +99,7 @@ impl Directory {
     /// `node.json` moves first: without it no start takes the rest for a node with an incomplete log. The
     /// mark of a retired node moves last: while it is here, a start continues the move. Can be repeated after
     /// it was cut off. A file that exists in both places stays, because it is newer than the move.
-    pub(super) fn set_aside(&self, name: &str, staying: &[&str]) -> Result<(), OpenError> {
+    pub(crate) fn set_aside(&self, name: &str, staying: &[&str]) -> Result<(), OpenError> {
         let aside = self.root().join(name);
         let io = |error| OpenError::io(&aside, error);
         self.disk().create_dir_all(&aside).map_err(io)?;

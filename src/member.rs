@@ -1,4 +1,4 @@
-//! Members: their record in the membership, their random ids, and their addresses.
+//! Members: their record in the membership, the text of their ids, and their addresses.
 
 use std::net::{Ipv4Addr, Ipv6Addr};
 use std::sync::Arc;
@@ -16,13 +16,6 @@ pub(crate) struct Member {
     pub advertise: Arc<str>,
     /// Whether it never votes: a read replica.
     pub learner: bool,
-}
-
-/// 128 random bits.
-pub(crate) fn random_id() -> u128 {
-    let mut bytes = [0; 16];
-    getrandom::fill(&mut bytes).expect("the system has randomness");
-    u128::from_le_bytes(bytes)
 }
 
 /// The text form of an id: 32 hexadecimal digits.

@@ -15,9 +15,9 @@ use std::sync::Arc;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use super::error::OpenError;
 use super::identity::{Directory, FORMAT};
 use crate::disk::Disk;
-use crate::raft::OpenError;
 
 const FLAGS: &str = "flags.json";
 const LIMIT: &str = "limit.json";

@@ -18,12 +18,12 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::identity::{Directory, FORMAT, GROUP, RUNNING, hex, random_id};
-use super::time_note::TIME;
+use super::error::OpenError;
+use super::identity::{Directory, FORMAT, GROUP, RUNNING, TIME};
 use crate::disk::TEMPORARY;
-use crate::raft::OpenError;
-use crate::raft::types::StoredMembership;
+use crate::member::hex;
 use crate::snapshot::{self, Folder, Meta};
+use crate::system::random_id;
 use crate::wal::{self, Closed, GroupState, Identity, Survey};
 
 const STOPPED: &str = "stopped.json";
@@ -84,7 +84,7 @@ impl Directory {
     }
 
     /// Call this before a stopped node gets a further snapshot.
-    pub(super) fn forget_stop(&self) -> Result<(), OpenError> {
+    pub(crate) fn forget_stop(&self) -> Result<(), OpenError> {
         if !self.has(STOPPED) {
             return Ok(());
         }
@@ -101,7 +101,7 @@ impl Directory {
     }
 
     /// Sets aside the files that the last clean stop has not listed, or rejects them. Returns whether there is a list.
-    pub(super) fn keep_to_last_stop(&self, identity: &Identity, has_peers: bool) -> Result<bool, OpenError> {
+    pub(crate) fn keep_to_last_stop(&self, identity: &Identity, has_peers: bool) -> Result<bool, OpenError> {
         let note = self.read::<StoppedFile>(STOPPED).ok().flatten();
         let Some(StoppedFile { files, .. }) = note.filter(|note| {
             note.sum == note.files.sum() && self.log_end().is_some_and(|end| end.label() == note.files.end)
@@ -128,7 +128,7 @@ impl Directory {
 
     /// The same for a node without peers and without a list, as version 0.5 leaves it. A snapshot beyond the log stays if
     /// its revision `is_loaded`.
-    pub(super) fn keep_to_closed_log(
+    pub(crate) fn keep_to_closed_log(
         &self,
         identity: &Identity,
         is_loaded: &dyn Fn(u64) -> bool,
@@ -147,7 +147,7 @@ impl Directory {
         }
         // The start itself reports a damaged log.
         let Ok(survey) = self.survey_without(identity, &leftovers) else { return Ok(()) };
-        let log = survey.state(GROUP.0);
+        let log = survey.state(GROUP);
         for found in snapshots.iter().filter(|found| Some(found.last_log.index) > log.last.map(|id| id.index))
         {
             let revision =
@@ -162,7 +162,7 @@ impl Directory {
     }
 
     /// Rejects a log with the end of another one below it. The archive of a running node leaves that.
-    pub(super) fn check_one_log(&self, survey: &Survey, identity: &Identity) -> Result<(), OpenError> {
+    pub(crate) fn check_one_log(&self, survey: &Survey, identity: &Identity) -> Result<(), OpenError> {
         let stray = self.has(RUNNING).then(|| survey.stray_end(&**self.disk(), &self.wal(), identity));
         stray.flatten().map_or(Ok(()), |path| Err(self.mixed(path)))
     }
@@ -170,14 +170,14 @@ impl Directory {
     /// Rejects a snapshot that the log does not reach, although this node alone has written both.
     ///
     /// A load, or a power cut in the mode `interval`, explains such a snapshot. A member may have it from its leader.
-    pub(super) fn check_snapshot(
+    pub(crate) fn check_snapshot(
         &self,
         snapshot: &Meta,
-        membership: &StoredMembership,
+        voters: impl Iterator<Item = u64>,
         identity: &Identity,
         log: &GroupState,
     ) -> Result<(), OpenError> {
-        if !membership.voter_ids().eq([identity.node]) || log.last >= Some(snapshot.last_log) {
+        if !voters.eq([identity.node]) || log.last >= Some(snapshot.last_log) {
             return Ok(());
         }
         let is_load = snapshot.membership_log == Some(snapshot.last_log);

@@ -38,12 +38,11 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use super::error::OpenError;
 use crate::disk::{self, Ballast, Disk, Space};
+use crate::member::{Member, hex};
 use crate::model::Level;
-use crate::raft::OpenError;
-use crate::raft::member::Member;
-pub(super) use crate::raft::member::{hex, random_id};
-use crate::raft::types::GroupId;
+use crate::system::random_id;
 use crate::text::shell_word;
 use crate::wal::{self, Durability};
 
@@ -54,20 +53,21 @@ pub const ADMIN_SOCKET: &str = "admin.sock";
 pub(crate) const REDIS_RECORD: &str = "redis.json";
 
 /// Format version of all marks.
-pub(super) const FORMAT: u32 = 1;
+pub(crate) const FORMAT: u32 = 1;
 pub(super) const JOIN: &str = "join.json";
 pub(super) const NODE: &str = "node.json";
 pub(super) const RUNNING: &str = "running.json";
+pub(crate) const TIME: &str = "time.json";
 const RESTORE: &str = "restore.json";
 
 /// The folder with the snapshot from which a recovery creates a new cluster.
-pub(super) const RECOVERY: &str = "recovery";
+pub(crate) const RECOVERY: &str = "recovery";
 
 /// The id of the node that creates a cluster. Later nodes get their ids from the log.
 pub(crate) const FIRST_NODE: u64 = 1;
 
 /// The only raft group that a node opens. It holds all keys. Log and messages have room for more groups.
-pub(super) const GROUP: GroupId = GroupId(0);
+pub(crate) const GROUP: u16 = 0;
 
 /// Largest mark that is read, in bytes.
 const MAX_MARK_BYTES: u64 = 64 << 10;
@@ -165,12 +165,12 @@ pub(crate) struct Directory {
 }
 
 impl Directory {
-    pub(super) fn new(disk: Arc<dyn Disk>, root: &Path) -> Directory {
+    pub(crate) fn new(disk: Arc<dyn Disk>, root: &Path) -> Directory {
         Directory { disk, root: root.to_owned() }
     }
 
     /// Creates the directory if needed and locks it for this process.
-    pub(super) fn lock(&self) -> Result<disk::Lock, OpenError> {
+    pub(crate) fn lock(&self) -> Result<disk::Lock, OpenError> {
         self.disk.create_dir_all(&self.root).map_err(|error| OpenError::io(&self.root, error))?;
         if self.disk.is_open_to_others(&self.root).unwrap_or(false) {
             let directory = self.root.display();
@@ -184,12 +184,12 @@ impl Directory {
     }
 
     /// The directory itself.
-    pub(super) fn root(&self) -> &Path {
+    pub(crate) fn root(&self) -> &Path {
         &self.root
     }
 
     /// The disk that holds it.
-    pub(super) fn disk(&self) -> &Arc<dyn Disk> {
+    pub(crate) fn disk(&self) -> &Arc<dyn Disk> {
         &self.disk
     }
 
@@ -207,7 +207,7 @@ impl Directory {
     }
 
     /// The identity of the node in this directory; `None` if the directory is new.
-    pub(super) fn known(&self) -> Result<Option<wal::Identity>, OpenError> {
+    pub(crate) fn known(&self) -> Result<Option<wal::Identity>, OpenError> {
         if let Some(node) = self.read::<NodeFile>(NODE)? {
             let identity = wal::Identity {
                 cluster: self.id(NODE, &node.cluster)?,
@@ -237,29 +237,29 @@ impl Directory {
     }
 
     /// Whether the directory has a node.
-    pub(super) fn has_node(&self) -> Result<bool, OpenError> {
+    pub(crate) fn has_node(&self) -> Result<bool, OpenError> {
         let path = self.root.join(NODE);
         self.disk.exists(&path).map_err(|error| OpenError::io(path, error))
     }
 
     /// Whether a restore has begun here. If there is no node, it has not finished.
-    pub(super) fn is_being_restored(&self) -> Result<bool, OpenError> {
+    pub(crate) fn is_being_restored(&self) -> Result<bool, OpenError> {
         self.read::<Format>(RESTORE).map(|mark| mark.is_some())
     }
 
     /// Whether the restore is a recovery of the node that was here. Some of its old files may not be moved
     /// yet.
-    pub(super) fn is_being_recovered(&self) -> Result<bool, OpenError> {
+    pub(crate) fn is_being_recovered(&self) -> Result<bool, OpenError> {
         Ok(!self.names(&self.root.join(RECOVERY))?.is_empty())
     }
 
     /// Marks that a restore is under way. No node starts here until it has finished.
-    pub(super) fn mark_restore(&self) -> Result<(), OpenError> {
+    pub(crate) fn mark_restore(&self) -> Result<(), OpenError> {
         self.write(RESTORE, &Format { format: FORMAT })
     }
 
     /// Marks that a restore is under way, and removes the leftovers of an earlier restore or a first start.
-    pub(super) fn begin_restore(&self) -> Result<(), OpenError> {
+    pub(crate) fn begin_restore(&self) -> Result<(), OpenError> {
         self.mark_restore()?;
         for directory in [self.wal(), self.snapshots()] {
             for name in self.names(&directory)? {
@@ -271,7 +271,7 @@ impl Directory {
     }
 
     /// Removes the mark of a restore, once the node exists.
-    pub(super) fn finish_restore(&self) -> Result<(), OpenError> {
+    pub(crate) fn finish_restore(&self) -> Result<(), OpenError> {
         if !self.is_being_restored()? {
             return Ok(());
         }
@@ -354,7 +354,7 @@ impl Directory {
     }
 
     /// Whether the log holds nothing, or only the beginnings of a first start.
-    pub(super) fn log_is_blank(&self) -> Result<bool, OpenError> {
+    pub(crate) fn log_is_blank(&self) -> Result<bool, OpenError> {
         wal::is_blank(self.disk.as_ref(), &self.wal()).map_err(OpenError::from)
     }
 
@@ -374,7 +374,7 @@ impl Directory {
     }
 
     /// The last step of a first start. The node exists once this returns.
-    pub(super) fn finish(&self, identity: &wal::Identity) -> Result<(), OpenError> {
+    pub(crate) fn finish(&self, identity: &wal::Identity) -> Result<(), OpenError> {
         let node = NodeFile {
             format: FORMAT,
             cluster: hex(identity.cluster),
@@ -386,7 +386,7 @@ impl Directory {
 
     /// Refuses a directory that was in use at the last boot of the machine, in a durability mode that does
     /// not survive a power cut. Its log may lack acknowledged writes.
-    pub(super) fn check_last_stop(&self, config: &wal::Config) -> Result<(), OpenError> {
+    pub(crate) fn check_last_stop(&self, config: &wal::Config) -> Result<(), OpenError> {
         if !self.may_have_lost_writes()? {
             return Ok(());
         }
@@ -402,7 +402,7 @@ impl Directory {
     }
 
     /// Marks the directory as in use, until [`Directory::mark_stopped`].
-    pub(super) fn mark_running(&self, config: &wal::Config) -> Result<(), OpenError> {
+    pub(crate) fn mark_running(&self, config: &wal::Config) -> Result<(), OpenError> {
         let durability = config.durability.name().to_owned();
         let mark = RunningFile { format: FORMAT, boot_id: self.boot_id(), durability };
         // Keep an equal mark: a new one would need space on a disk that may be full.
@@ -434,7 +434,7 @@ impl Directory {
     }
 
     /// The names in a directory; none if it does not exist.
-    pub(super) fn names(&self, directory: &Path) -> Result<Vec<String>, OpenError> {
+    pub(crate) fn names(&self, directory: &Path) -> Result<Vec<String>, OpenError> {
         let there = self.disk.exists(directory).map_err(|error| OpenError::io(directory, error))?;
         if !there {
             return Ok(Vec::new());
@@ -442,7 +442,7 @@ impl Directory {
         self.disk.read_dir(directory).map_err(|error| OpenError::io(directory, error))
     }
 
-    pub(super) fn read<T: for<'a> Deserialize<'a>>(&self, name: &str) -> Result<Option<T>, OpenError> {
+    pub(crate) fn read<T: for<'a> Deserialize<'a>>(&self, name: &str) -> Result<Option<T>, OpenError> {
         let path = self.root.join(name);
         if !self.disk.exists(&path).map_err(|error| OpenError::io(&path, error))? {
             return Ok(None);
@@ -465,14 +465,14 @@ impl Directory {
         serde_json::from_slice(&bytes).map_err(damaged).map(Some)
     }
 
-    pub(super) fn write(&self, name: &str, value: &impl Serialize) -> Result<(), OpenError> {
+    pub(crate) fn write(&self, name: &str, value: &impl Serialize) -> Result<(), OpenError> {
         let write = || self.try_write(name, value);
         let written = self.ballast().helping(MAX_MARK_BYTES, write);
         written.map_err(|error| OpenError::io(self.root.join(name), error))
     }
 
     /// As [`Directory::write`], but without the reserved space: for marks that the node can do without.
-    pub(super) fn try_write(&self, name: &str, value: &impl Serialize) -> io::Result<()> {
+    pub(crate) fn try_write(&self, name: &str, value: &impl Serialize) -> io::Result<()> {
         let mut bytes = serde_json::to_vec_pretty(value).expect("plain fields always serialise");
         bytes.push(b'\n');
         disk::replace(self.disk.as_ref(), &self.root, name, &bytes)
@@ -488,11 +488,11 @@ impl Directory {
     }
 
     /// The space that is reserved for a full disk.
-    pub(super) fn ballast(&self) -> Ballast {
+    pub(crate) fn ballast(&self) -> Ballast {
         Ballast::new(Arc::clone(&self.disk), &self.root)
     }
 
-    pub(super) fn foreign(&self, what: &str) -> OpenError {
+    pub(crate) fn foreign(&self, what: &str) -> OpenError {
         OpenError::Foreign { directory: self.root.clone(), what: what.into() }
     }
 }

@@ -9,14 +9,14 @@ use std::sync::Arc;
 use tokio::time::Instant;
 
 use super::draft::Draft;
-use super::executor::{Executor, max_value_bytes};
-use super::job::{keys, pace};
-use super::read_limit;
 use crate::commands::{Call, Counts, Replies, Terms, evaluate};
-use crate::model::{Check, Condition, Key, Level, Mode, Outcome, Transaction};
+use crate::model::{Check, Condition, Feature, Key, Mode, Outcome, Transaction};
 use crate::raft::{Consistency, Fault};
 use crate::service::context::Context;
 use crate::service::error::Error;
+use crate::service::execute::executor::{Executor, max_value_bytes};
+use crate::service::execute::job::{keys, pace};
+use crate::service::execute::read_limit;
 
 /// Attempts of a pipeline with version checks. Then it fails with a conflict, and its caller runs it in parts.
 const PIPELINE_ATTEMPTS: usize = 2;
@@ -43,7 +43,7 @@ pub enum Edited<T> {
 
 impl Executor {
     /// `None` if the level turns out to have rounds.
-    pub(crate) async fn write_with_checks(
+    pub(super) async fn write_with_checks(
         &self,
         context: &Context<'_>,
         calls: &[Call<'_>],
@@ -52,7 +52,7 @@ impl Executor {
         let attempts = (calls.len() > 1 && !terms.is_atomic).then_some(PIPELINE_ATTEMPTS);
         let edit = Edit { operation: "", watched: &[], attempts };
         let task = |Draft { view, .. }: &mut Draft| {
-            (view.level() < Level::TYPES)
+            (!view.level().has(Feature::Rounds))
                 .then(|| evaluate(view, None, calls, terms, &|view| pace(view, context.deadline)))
         };
         let edited = self.edit_keys(context, edit, keys(calls, terms).collect(), task).await?;

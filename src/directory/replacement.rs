@@ -11,15 +11,30 @@
 //! If no quorum of other members can exist, the node ends. `kvorum recover` then makes a new cluster of its
 //! files.
 
+use super::error::OpenError;
 use super::identity::{Directory, JOIN, JoinFile};
 use super::retirement::{KEPT_IN_PLACE, UNCLEAN_PREFIX};
-use crate::raft::OpenError;
-use crate::raft::member::hex;
+use crate::member::hex;
 
 /// The mark with the new identity of the node.
 const REJOIN: &str = "again.json";
 
 impl Directory {
+    /// Removes the leftovers of a restore that is no longer wanted: the cluster exists already, and this node
+    /// joins it.
+    pub(crate) fn abandon_restore(&self) -> Result<(), OpenError> {
+        if !self.is_being_restored()? {
+            return Ok(());
+        }
+        self.begin_restore()?;
+        for directory in [self.wal(), self.snapshots()] {
+            if self.disk().exists(&directory).map_err(|error| OpenError::io(&directory, error))? {
+                self.disk().sync_dir(&directory).map_err(|error| OpenError::io(&directory, error))?;
+            }
+        }
+        self.finish_restore()
+    }
+
     /// The incarnation with which this node asks to join. It stays the same however often the node asks.
     pub(crate) fn new_incarnation(&self) -> Result<u128, OpenError> {
         let join = match self.read::<JoinFile>(REJOIN)? {
@@ -48,7 +63,7 @@ impl Directory {
     }
 
     /// Finishes a move that was cut off. `node.json` moves first, so its absence shows such a move.
-    pub(super) fn finish_replacement(&self) -> Result<(), OpenError> {
+    pub(crate) fn finish_replacement(&self) -> Result<(), OpenError> {
         // An unfinished recovery has moved `node.json` too. Only the operator continues a recovery.
         let was_admitted = !self.has_node()? && !self.is_being_restored()?;
         if was_admitted && self.read::<JoinFile>(REJOIN)?.is_some() {

@@ -3,13 +3,13 @@
 //! Invariant: the mark exists only while the node is the only member and has no peer listener. So no other node has the
 //! lost entries, or has counted on them.
 
+use super::error::OpenError;
 use super::identity::{Directory, FORMAT};
-use crate::raft::OpenError;
 
 const STANDALONE: &str = "standalone.json";
 
 impl Directory {
-    pub(super) fn is_standalone(&self) -> Result<bool, OpenError> {
+    pub(crate) fn is_standalone(&self) -> Result<bool, OpenError> {
         Ok(self.read::<serde_json::Value>(STANDALONE)?.is_some())
     }
 
@@ -21,7 +21,7 @@ impl Directory {
     }
 
     /// Call this before the node can admit a member.
-    pub(super) fn end_standalone(&self) -> Result<(), OpenError> {
+    pub(crate) fn end_standalone(&self) -> Result<(), OpenError> {
         if !self.is_standalone()? {
             return Ok(());
         }

@@ -1,0 +1,23 @@
+//! The data directory of a node: its lock, its identity, and the small files that record how it last ran.
+//!
+//! ```text
+//! node.json, join.json, ...  identity         an archive over old files  leftovers
+//! removed or left            retirement       unclean boot               replacement
+//! no peers                   standalone       flags.json, limit.json     notes
+//! ```
+//!
+//! This module reads no entry of the log. `raft::datadir` does, to recover or restore a node.
+
+mod error;
+mod identity;
+mod leftovers;
+mod notes;
+mod replacement;
+mod retirement;
+mod standalone;
+
+pub use error::{OpenError, Retired};
+pub use identity::ADMIN_SOCKET;
+pub(crate) use identity::{Directory, FIRST_NODE, FORMAT, GROUP, GivenPromise, RECOVERY, REDIS_RECORD, TIME};
+pub(crate) use notes::Notes;
+pub(crate) use retirement::KEPT_IN_PLACE;

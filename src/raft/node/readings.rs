@@ -1,0 +1,65 @@
+//! [`Readings`]: single facts about the store of this node.
+
+use std::sync::atomic::Ordering;
+
+use super::group::Group;
+use super::handle::Node;
+use crate::model::{Class, Database, Key, Parameter, Policy};
+
+/// Facts about the store of this node, without a barrier.
+#[derive(Clone, Copy)]
+pub(crate) struct Readings<'a> {
+    group: &'a Group,
+}
+
+impl Node {
+    pub(crate) fn readings(&self) -> Readings<'_> {
+        Readings { group: &self.group }
+    }
+}
+
+impl Readings<'_> {
+    /// Each database that has keys, with their number and the number of those with a deadline.
+    pub(crate) fn databases(self) -> Vec<(Database, u64, u64)> {
+        self.group.replica.store.read().databases().collect()
+    }
+
+    /// An estimate of the mean time to live in a database, of the keys that have one.
+    pub(crate) fn mean_ttl_ms(self, database: Database) -> u64 {
+        let now = self.group.time.now();
+        self.group.replica.store.read().mean_ttl_ms(database, now)
+    }
+
+    /// A parameter as this node has applied it. Takes no lock.
+    pub(crate) fn parameter(self, parameter: Parameter) -> Option<i64> {
+        self.group.replica.readings.parameter(parameter)
+    }
+
+    /// The most accounted bytes after any entry since the start, or since [`Node::reset_peak_bytes`].
+    pub(crate) fn peak_bytes(self) -> u64 {
+        self.group.replica.readings.peak_bytes.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn reset_peak_bytes(self) {
+        self.group.replica.readings.peak_bytes.store(0, Ordering::Relaxed);
+    }
+
+    /// The index of the last swap of a database that this node has applied, or 0.
+    pub(crate) fn last_swap(self, database: Database) -> u64 {
+        self.group.replica.removals.last_swap(database)
+    }
+
+    pub(crate) fn eviction_policy(self) -> Policy {
+        self.group.replica.store.read().policy()
+    }
+
+    /// The class that a key had, if this node remembers its eviction.
+    pub(crate) fn evicted_class(self, key: &Key) -> Option<Class> {
+        self.group.replica.removals.evicted_class(key)
+    }
+
+    /// Whether the store evicts when its container is full.
+    pub(crate) fn is_cache(self) -> bool {
+        self.group.replica.readings.is_cache()
+    }
+}
