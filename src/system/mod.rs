@@ -3,19 +3,14 @@
 //! In an ordinary build these are the items of std, tokio and parking_lot. With `--cfg replay`, which only
 //! `cargo replay` sets, the seed of a simulation makes the choices instead. Secrets never come from here.
 
+mod ids;
 #[cfg(not(replay))]
 mod real;
 #[cfg(replay)]
 pub mod replay;
 
+pub(crate) use ids::random_id;
 #[cfg(not(replay))]
 pub(crate) use real::{Condvar, Instant, fill_random, join, origin, spawn_blocking, spawn_thread};
 #[cfg(replay)]
 pub(crate) use replay::{Condvar, Instant, fill_random, join, origin, spawn_blocking, spawn_thread};
-
-/// 128 random bits.
-pub(crate) fn random_id() -> u128 {
-    let mut bytes = [0; 16];
-    fill_random(&mut bytes).expect("the system has randomness");
-    u128::from_le_bytes(bytes)
-}

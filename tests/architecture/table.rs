@@ -112,7 +112,7 @@ pub(crate) const HOMES: &[Home] = &[
     Home { name: "config", places: &["config/"] },
     Home { name: "cookie", places: &["http/"] },
     Home { name: "crc", places: &["rdb/"] },
-    Home { name: "crc32c", places: &["wal/", "raft/", "snapshot/"] },
+    Home { name: "crc32c", places: &["directory/", "wal/", "raft/", "snapshot/"] },
     Home { name: "flate2", places: &["import/", "telemetry/"] },
     Home { name: "futures_util", places: ANYWHERE },
     Home {
