@@ -115,6 +115,6 @@ impl Failover {
 
     /// Whether this node has had a quorum since its start, and [has not lost it](Failover::check_quorum).
     pub(crate) fn has_quorum(&self) -> bool {
-        self.check_quorum().is_ok() && self.node.contact().last_seen().is_some()
+        self.check_quorum().is_ok() && (self.has_leader() || self.node.contact().last_seen().is_some())
     }
 }
