@@ -69,6 +69,6 @@ pub(crate) use lua::Stop;
 pub use page::command_table;
 pub(crate) use protocol::{Failure, Output, Protocol, Span, Tail, Token, Tokens, error_code, split_words};
 pub use protocol::{Request, Requests, integer};
-pub(crate) use spec::{Control, Flags, Plan, Results, Shape, Spec, Spread, Wait};
+pub(crate) use spec::{Control, Flags, Plan, Results, Shape, Spec, Spread, Wait, positioned};
 pub(crate) use table::{Lookup, add_redis_server_commands, all, find, named};
 pub(crate) use target::Target;

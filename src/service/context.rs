@@ -83,7 +83,11 @@ pub(crate) struct Context<'a> {
 impl<'a> Context<'a> {
     /// An operation that starts now and ends after `timeout`, or earlier if the client says so.
     pub(super) fn new(requester: &'a Requester, timeout: Duration) -> Context<'a> {
-        let started = Instant::now();
+        Context::since(Instant::now(), requester, timeout)
+    }
+
+    /// As [`Context::new`], for a caller that has just read the clock.
+    pub(super) fn since(started: Instant, requester: &'a Requester, timeout: Duration) -> Context<'a> {
         let own = started + timeout;
         let deadline = requester.deadline.map_or(own, |deadline| deadline.min(own));
         Context { requester, principal: &requester.principal, started, deadline, work_time: Duration::ZERO }

@@ -30,9 +30,9 @@ pub(crate) struct Failover {
 }
 
 impl Failover {
-    /// The time until which a Redis command that arrives now waits for a failover.
-    pub(crate) fn failover_deadline(&self) -> Option<Instant> {
-        Instant::now().checked_add(self.quorum_timeout)
+    /// The time until which a Redis command that arrives `now` waits for a failover.
+    pub(crate) fn failover_deadline(&self, now: Instant) -> Option<Instant> {
+        now.checked_add(self.quorum_timeout)
     }
 
     /// Fails with [`Outage::CutOff`] if clients should turn to another node.

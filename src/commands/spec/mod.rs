@@ -13,6 +13,6 @@ pub(crate) use control::Control;
 pub(crate) use event::Event;
 pub(crate) use flags::Flags;
 pub(crate) use keys::Keys;
-pub(crate) use plan::{Plan, Results, Shape};
+pub(crate) use plan::{Plan, Results, Shape, positioned};
 pub(crate) use row::{Blocking, Family, Scripting, Spec, Spread, row};
 pub(crate) use wait::Wait;

@@ -8,6 +8,7 @@
 //! A plan holds all commands of a pipeline or a transaction. Each command adds to it and returns a [`Shape`]. The
 //! shapes take the results in the same order.
 
+use std::iter::repeat_n;
 use std::vec;
 
 use crate::commands::protocol::{Failure, Output};
@@ -19,7 +20,7 @@ use crate::store::{Fault, View};
 pub(crate) struct Plan {
     /// The queries.
     pub(crate) queries: Vec<Query>,
-    /// For each query, the number of commands before it.
+    /// For each query that follows a command, the number of commands before it. See [`positioned`].
     pub(crate) before: Vec<usize>,
     /// The commands.
     pub(crate) commands: Vec<Command>,
@@ -58,7 +59,7 @@ impl Plan {
     pub(crate) fn run(self, view: &mut View<'_>) -> Result<Results, Fault> {
         let mut answers = Vec::with_capacity(self.queries.len());
         let mut outcomes = Vec::with_capacity(self.commands.len());
-        let mut queries = self.before.into_iter().zip(self.queries).peekable();
+        let mut queries = positioned(self.queries, self.before).peekable();
         for (n, command) in self.commands.into_iter().enumerate() {
             while let Some((_, query)) = queries.next_if(|(before, _)| *before <= n) {
                 answers.push(view.answer(&query)?);
@@ -74,13 +75,20 @@ impl Plan {
     /// Adds a query.
     pub(crate) fn ask(&mut self, query: Query) {
         self.queries.push(query);
-        self.before.push(self.commands.len());
+        if !self.commands.is_empty() {
+            self.before.push(self.commands.len());
+        }
     }
 
     /// Adds a command.
     pub(crate) fn change(&mut self, command: Command) {
         self.commands.push(command);
     }
+}
+
+/// The queries of a plan, each with the number of commands before it.
+pub(crate) fn positioned(queries: Vec<Query>, before: Vec<usize>) -> impl Iterator<Item = (usize, Query)> {
+    repeat_n(0, queries.len() - before.len()).chain(before).zip(queries)
 }
 
 /// The results of a plan.

@@ -1,14 +1,16 @@
 //! The outermost endpoint: a short way for plain reads and writes, and one form for all errors.
 
+use std::mem::take;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
 use poem::endpoint::BoxEndpoint;
 use poem::error::{MethodNotAllowedError, NotFoundError};
 use poem::http::uri::Scheme;
 use poem::http::{HeaderValue, Method, StatusCode, Uri, header};
-use poem::{Endpoint, IntoEndpoint, IntoResponse, Request, Response, Result};
+use poem::{Endpoint, IntoEndpoint, IntoResponse, Request, RequestBody, Response, Result};
 use tokio::time::Instant;
 
 use super::exposition::{self, METRICS};
@@ -26,7 +28,7 @@ use crate::http::document;
 use crate::http::documents::Waited;
 use crate::http::openapi::{Page, below, service};
 use crate::http::upstash::{error_response, escape_channel};
-use crate::model::{Expiry, Principal};
+use crate::model::{Expiry, Key, Principal};
 use crate::service::{
     Consistency, Error, Gate, Identity, Origin, Precondition, Put, Requester, SessionChange, Traffic,
 };
@@ -165,19 +167,21 @@ impl Router {
     }
 
     /// The answer, and the change of the caller's session, if there is one.
+    ///
+    /// The request is borrowed, because each future that owns one holds two copies of it.
     async fn serve(
         &self,
         asked: &Asked<'_>,
-        request: Request,
+        request: &mut Request,
     ) -> (Result<Response, Refusal>, Option<SessionChange>) {
         if asked.is_upstash() && !self.is_socket {
-            return (boxed(self.serve_upstash(asked, request)).await, None);
+            return (boxed(self.serve_upstash(asked, take(request))).await, None);
         }
         let is_open = self.gate.kv().map_or(true, |kv| !kv.door().must_log_in);
-        match self.admission.check(&request, is_open) {
+        match self.admission.check(request, is_open) {
             Ok(()) => {}
-            Err(Refusal::ForeignSite) if self.origins.allowed(&request).is_some() => {
-                return (boxed(self.serve_other_origin(asked, request)).await, None);
+            Err(Refusal::ForeignSite) if self.origins.allowed(request).is_some() => {
+                return (boxed(self.serve_other_origin(asked, take(request))).await, None);
             }
             Err(refusal) => return (Err(refusal), None),
         }
@@ -185,9 +189,9 @@ impl Router {
             return (self.serve_to(Principal::Node, asked, request).await, None);
         }
         if is_public(request.uri().path()) {
-            return (self.routed(asked.operation, Principal::STRANGER, request).await, None);
+            return (self.routed(asked.operation, Principal::STRANGER, take(request)).await, None);
         }
-        match identify(&self.gate, &request).await {
+        match identify(&self.gate, request).await {
             Ok(Identity { principal, change }) => (self.serve_to(principal, asked, request).await, change),
             // The pages have a message of their own for a caller who cannot be identified.
             Err(_) if !asked.is_plain && asked.operation.is_none() && self.pages.is_some() => {
@@ -215,7 +219,7 @@ impl Router {
         let principal @ Principal::Credential(_) = identify(&self.gate, &request).await?.principal else {
             return Err(Refusal::TokenRequired);
         };
-        let mut response = self.serve_to(principal, asked, request).await?;
+        let mut response = self.serve_to(principal, asked, &mut request).await?;
         response.extensions_mut().remove::<SessionChange>();
         Ok(response)
     }
@@ -250,15 +254,15 @@ impl Router {
         &self,
         principal: Principal,
         asked: &Asked<'_>,
-        request: Request,
+        request: &mut Request,
     ) -> Result<Response, Refusal> {
         let Some(segment) = request.uri().path().strip_prefix(KEYS).filter(|_| asked.is_plain) else {
-            return self.routed(asked.operation, principal, request).await;
+            return self.routed(asked.operation, principal, take(request)).await;
         };
-        let origin = Origin { address: client_address(&request), ..Origin::default() };
+        let origin = Origin { address: client_address(request), ..Origin::default() };
         let caller = &Requester { origin, share: request.extensions().get().cloned(), ..principal.into() };
         if asked.command == SET {
-            self.plain_write(caller, segment.to_owned(), request).await
+            boxed(self.plain_write(caller, key(segment), request)).await
         } else {
             self.plain_read(caller, segment).await
         }
@@ -274,27 +278,23 @@ impl Router {
     async fn plain_write(
         &self,
         caller: &Requester,
-        segment: String,
-        request: Request,
+        key: Result<Key, Refusal>,
+        request: &mut Request,
     ) -> Result<Response, Refusal> {
-        let (request, mut body) = request.split();
-        let body = Incoming::new(&request, &mut body)?;
-        let put = Put {
-            key: key(&segment)?,
-            value: Bytes::new(),
-            expiry: Expiry::Never,
-            condition: Precondition::NONE,
-        };
+        let mut body = RequestBody::new(request.take_body());
+        let body = Incoming::new(request, &mut body)?;
+        let put =
+            Put { key: key?, value: Bytes::new(), expiry: Expiry::Never, condition: Precondition::NONE };
         let body = (body, &self.bodies);
         Ok(api::write(&self.gate, caller, body, put, Coding::Json).await?.into_response())
     }
 
-    async fn routed(
-        &self,
-        operation: Option<&Operation>,
+    fn routed<'a>(
+        &'a self,
+        operation: Option<&'a Operation>,
         principal: Principal,
         mut request: Request,
-    ) -> Result<Response, Refusal> {
+    ) -> BoxFuture<'a, Result<Response, Refusal>> {
         boxed(async move {
             if operation.is_none()
                 && let Some(answer) = self.documents(&request)
@@ -312,7 +312,6 @@ impl Router {
             let endpoint = self.pages.as_ref().filter(|_| !is_of_api).unwrap_or(&self.api);
             endpoint.call(request).await.map_err(|error| self.refusal(error, &uri))
         })
-        .await
     }
 
     /// The OpenAPI document and its page. Each is made when it is first requested.
@@ -386,8 +385,8 @@ impl Endpoint for Router {
                 || is_secure(request.headers()));
         let ((mut answer, change), span) = match (resolved, span) {
             (Err(refusal), span) => ((Err(refusal), None), span),
-            (Ok(()), None) => (self.serve(&asked, request).await, None),
-            (Ok(()), Some(span)) => (boxed(span.cover(self.serve(&asked, request))).await, Some(span)),
+            (Ok(()), None) => (self.serve(&asked, &mut request).await, None),
+            (Ok(()), Some(span)) => (boxed(span.cover(self.serve(&asked, &mut request))).await, Some(span)),
         };
         let shown = answer.as_mut().ok().and_then(|page| page.extensions_mut().remove::<Error>());
         let shown = shown.map(Refusal::from);

@@ -171,14 +171,23 @@ impl Node {
         consistency: Consistency,
         deadline: Instant,
     ) -> Result<Read, ReadError> {
-        let stamp = match query {
-            Query::Scan { .. } => None,
-            _ => self.leased_stamp(consistency, &|test| all_keys(query, test)),
-        };
-        match stamp {
-            Some(_) => self.read_settled((principal, query), consistency, stamp, deadline).await,
-            None => self.peek(principal, query, consistency, deadline).await,
+        if matches!(query, Query::Scan { .. }) {
+            return boxed(self.peek(principal, query, consistency, deadline)).await;
         }
+        let stamp = match self.leased_stamp(consistency, &|test| all_keys(query, test)) {
+            None if consistency != Consistency::Stale && self.is_current() => None,
+            None => self.begin_read(consistency, deadline).await?,
+            leased => leased,
+        };
+        match self.read_store((principal, query), consistency, stamp)? {
+            (read, None) => Ok(read),
+            _ => boxed(self.read_settled((principal, query), consistency, stamp, deadline)).await,
+        }
+    }
+
+    /// Whether a read needs no barrier, and no span for one.
+    fn is_current(&self) -> bool {
+        self.serves_reads() && self.group.barrier.is_passed_alone() && trace::current().is_none()
     }
 
     /// The cluster time of a read that this follower's read lease covers.
@@ -213,15 +222,13 @@ impl Node {
         stamp: Option<Timestamp>,
         deadline: Instant,
     ) -> Result<Read, ReadError> {
-        let (mut read, mut passed_end) = self.read_store(asked, consistency, stamp)?;
         // A loop, because a write in the meantime may bring a deadline that passes at once.
-        while consistency != Consistency::Stale
-            && let Some(passed) = passed_deadline(&read.answer, read.now).max(passed_end)
-        {
-            boxed(self.wait_for_expiry(passed, deadline)).await?;
-            (read, passed_end) = self.read_store(asked, consistency, stamp)?;
+        loop {
+            match self.read_store(asked, consistency, stamp)? {
+                (read, None) => return Ok(read),
+                (_, Some(passed)) => boxed(self.wait_for_expiry(passed, deadline)).await?,
+            }
         }
-        Ok(read)
     }
 
     /// Waits until the store of this node is fresh enough for a read with that consistency. Returns the
@@ -255,7 +262,7 @@ impl Node {
 
     /// Reads the store once. `stamp` is the leader's time at the barrier; `None` where this node's own clock
     /// counts. The result's `now` may be ahead of the time in the store: see [`Node::read_settled`]. An answer
-    /// without deadlines costs no look at a clock. Also returns the passed end of a hash, which no answer shows.
+    /// without deadlines costs no look at a clock. Also returns the latest passed deadline that the store has to reach first.
     fn read_store(
         &self,
         (principal, query): (&Principal, &Query),
@@ -271,14 +278,16 @@ impl Node {
         let answer = store.read_for(principal, presence_at, query);
         let passed_end = store.passed_end_in(query, || stamp.unwrap_or_else(|| self.group.time.now()));
         drop(store);
-        let now = match (consistency, has_deadline(&answer)) {
-            (_, false) => state_now,
-            (Consistency::Stale, true) => state_now.max(self.group.time.now()),
-            (Consistency::Linearizable | Consistency::Lease, true) => {
-                state_now.max(stamp.unwrap_or_else(|| self.group.time.now()))
-            }
-        };
-        Ok((Read { answer, now }, passed_end))
+        if !has_deadline(&answer) {
+            let passed = passed_end.filter(|_| consistency != Consistency::Stale);
+            return Ok((Read { answer, now: state_now }, passed));
+        }
+        if consistency == Consistency::Stale {
+            return Ok((Read { answer, now: state_now.max(self.group.time.now()) }, None));
+        }
+        let now = state_now.max(stamp.unwrap_or_else(|| self.group.time.now()));
+        let passed = passed_deadline(&answer, now).max(passed_end);
+        Ok((Read { answer, now }, passed))
     }
 
     /// Waits until the time in the store has reached `passed`, a deadline that has passed on the leader's

@@ -147,6 +147,11 @@ impl ReadBarrier {
         Ok(point.stamp)
     }
 
+    /// Whether [`ReadBarrier::wait`] would return at once, because this node is the sole voter.
+    pub(crate) fn is_passed_alone(&self) -> bool {
+        self.leader.is_alone() && self.hard_state.committed() <= self.replica.applied_index()
+    }
+
     /// A read point for readers of this node and of other members, confirmed by a round or by the lease.
     pub(crate) async fn read_index(
         self: &Arc<Self>,

@@ -71,17 +71,33 @@ impl<'a> Batch<'a> {
         self.reads >= self.max_reads || self.keys >= MAX_KEYS || self.bytes >= MAX_BYTES
     }
 
-    /// Runs the commands and writes their replies.
-    pub(super) async fn run(&mut self, session: &mut Session, output: &mut Output) -> Rest<'a> {
+    /// Runs the commands, which have `begun` just now, and writes their replies.
+    pub(super) async fn run(
+        &mut self,
+        session: &mut Session,
+        output: &mut Output,
+        begun: Instant,
+    ) -> Rest<'a> {
         let max_reads =
             if self.reads >= self.max_reads { MAX_KEYS.min(2 * self.max_reads) } else { self.max_reads };
         let mut calls = std::mem::replace(self, Batch { max_reads, ..Batch::new(0) }).calls;
-        let begun = Instant::now();
         if let Some(last) = calls.last() {
             session.client.calls(last.spec, begun);
         }
-        let starts = match evaluate::pipeline(session, &calls, output.protocol).await {
-            Ok(Executed::Planned(planned)) => planned.write(output),
+        let mut terms = evaluate::tail_terms(session, output.protocol);
+        // For each command up to the last that has failed, the start of its error.
+        let mut starts = Vec::new();
+        match evaluate::execute(session, &calls, &mut terms, begun).await {
+            Ok(Executed::Planned(planned)) => {
+                let mut done = 0;
+                planned.write(output, |output, start| {
+                    if output.error_code(start).is_some() {
+                        starts.resize(done, None);
+                        starts.push(Some(start));
+                    }
+                    done += 1;
+                });
+            }
             Ok(Executed::Evaluated(replies)) => {
                 let done = replies.len();
                 count(session, &calls, &replies, begun);
@@ -104,12 +120,11 @@ impl<'a> Batch<'a> {
                 let first = output.end();
                 calls.iter().for_each(|_| output.fail(&failure));
                 // All commands end as the first one does.
-                vec![first; calls.len()]
+                starts = vec![Some(first); calls.len()];
             }
-        };
-        let errors = starts.iter().map(|at| output.error_code(*at));
-        let ended: Vec<_> = calls.iter().map(|call| call.spec).zip(errors).collect();
-        session.called(&ended, begun);
+        }
+        let errors = (0..).map(|at| output.error_code((*starts.get(at)?)?));
+        record(session, &calls, errors, begun);
         Rest::None
     }
 }
@@ -127,7 +142,19 @@ pub(super) fn count(session: &mut Session, calls: &[Call<'_>], replies: &Replies
     if session.is_undo() {
         session.count_undone(calls, replies);
     }
-    let errors = replies.iter().map(error_code);
-    let ended: Vec<_> = calls.iter().map(|call| call.spec).zip(errors).collect();
-    session.called(&ended, begun);
+    record(session, calls, replies.iter().map(error_code), begun);
+}
+
+/// Counts the commands for which `errors` has an item: the first word of their error, if any.
+fn record<'a>(
+    session: &mut Session,
+    calls: &[Call<'_>],
+    errors: impl Iterator<Item = Option<&'a [u8]>>,
+    begun: Instant,
+) {
+    let mut ended = calls.iter().map(|call| call.spec).zip(errors);
+    match calls {
+        [_] => session.called(ended.next().as_slice(), begun),
+        _ => session.called(&Vec::from_iter(ended), begun),
+    }
 }

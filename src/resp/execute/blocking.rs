@@ -93,7 +93,7 @@ pub(super) async fn run(
 ) -> Result<End, Failure> {
     let Some(mut wait) = call.spec.wait(&call.request) else {
         // The handler rejects the command, with the first of its errors.
-        let liveness = session.begin_command();
+        let liveness = session.begin_command(Instant::now());
         let executed =
             outlet.attend(liveness, pin!(evaluate::pipeline(session, &[call], output.protocol))).await?;
         return Ok(End::Reply(executed.into_replies().into()));
@@ -132,7 +132,7 @@ async fn repeat(
         let mut delay = None;
         if blocked.is_due() && shared.pause.left(|| call.spec.writes()).is_none() {
             let has_waited = sender.is_none();
-            if has_waited && outlet.has_gone() || outlet.has_given_up() {
+            if has_waited && outlet.has_gone() || outlet.has_given_up(Instant::now()) {
                 break;
             }
             match blocked.attend(session, outlet).await? {
@@ -310,7 +310,7 @@ impl<'a> Blocked<'a> {
 
     /// Makes an attempt for as long as the client waits.
     async fn attend(&mut self, session: &mut Session, outlet: &mut Outlet<'_>) -> Result<Next, Error> {
-        let liveness = session.begin_command();
+        let liveness = session.begin_command(Instant::now());
         liveness.set_needs_reply(true);
         let next = outlet.attend(liveness, pin!(self.attempt(session))).await?;
         // Dropping the pop of a client that has gone returns its elements.

@@ -17,8 +17,9 @@ const SMALL_REPLY_BYTES: usize = 8 << 10;
 const MAX_GUESS_BYTES: usize = 4 << 20;
 
 /// The name of the commands in the slow log.
-fn operation(calls: &[Call<'_>]) -> &'static str {
+fn operation(calls: &[Call<'_>], is_atomic: bool) -> &'static str {
     match calls {
+        _ if is_atomic => "exec",
         [call] => call.spec.name,
         _ => "pipeline",
     }
@@ -30,8 +31,8 @@ pub(super) async fn pipeline(
     calls: &[Call<'_>],
     protocol: Protocol,
 ) -> Result<Executed, Error> {
-    let takes_tail = session.replies == session::Replies::On;
-    pipeline_with(session, calls, Terms { takes_tail, ..terms(session, protocol) }).await
+    let terms = tail_terms(session, protocol);
+    pipeline_with(session, calls, terms).await
 }
 
 /// As [`pipeline`], with the given options.
@@ -40,13 +41,12 @@ pub(super) async fn pipeline_with(
     calls: &[Call<'_>],
     mut terms: Terms,
 ) -> Result<Executed, Error> {
-    if session.watched.can_return {
-        terms.watched =
-            session.watched.versions.iter().map(|(key, version)| (key.clone(), *version)).collect();
-    }
-    let executed = execute(session, operation(calls), calls, terms).await?;
-    session.watched.has_changed |= matches!(&executed, Executed::Evaluated(replies) if replies.saw_change);
-    Ok(executed)
+    execute(session, calls, &mut terms, Instant::now()).await
+}
+
+/// The options of commands whose replies go straight to the client.
+pub(super) fn tail_terms(session: &Session, protocol: Protocol) -> Terms {
+    Terms { takes_tail: session.replies == session::Replies::On, ..terms(session, protocol) }
 }
 
 pub(super) fn terms(session: &Session, protocol: Protocol) -> Terms {
@@ -63,14 +63,20 @@ pub(super) fn terms(session: &Session, protocol: Protocol) -> Terms {
     }
 }
 
+/// Runs a pipeline or a transaction that has `begun` just now.
 pub(super) async fn execute(
     session: &mut Session,
-    operation: &'static str,
     calls: &[Call<'_>],
-    mut terms: Terms,
+    terms: &mut Terms,
+    begun: Instant,
 ) -> Result<Executed, Error> {
     let kv = session.shared.gate.kv()?;
     let is_atomic = terms.is_atomic;
+    let operation = operation(calls, is_atomic);
+    if session.watched.can_return && !is_atomic {
+        terms.watched =
+            session.watched.versions.iter().map(|(key, version)| (key.clone(), *version)).collect();
+    }
     terms.reports_reads =
         session.pipeline.tracks_other_keys && calls.iter().any(|call| call.spec.reads_other_keys());
     let mark = session.listening.as_ref().filter(|_| terms.reports_reads).map(|own| own.listener.mark());
@@ -78,10 +84,9 @@ pub(super) async fn execute(
     let must_be_current =
         session.tracking().is_some() && kv.shards.is_split() && !session.is_on_cluster_port();
     let consistency = if must_be_current { Consistency::Linearizable } else { session.consistency };
-    let begun = Instant::now();
     let executed = {
         // Pinned, so that tracing does not move this large future.
-        let work = pin!(kv.keys.execute(&session.requester, operation, calls, terms, consistency));
+        let work = pin!(kv.keys.execute(&session.requester, operation, calls, terms, consistency, begun));
         // Redis clients cannot ask for a trace.
         let sampled = if session.is_http {
             trace::current().and_then(Sampled::child)
@@ -95,6 +100,7 @@ pub(super) async fn execute(
     session.note_slow(operation, calls.get(..done).unwrap_or(calls), begun);
     let executed = executed?;
     let Executed::Evaluated(replies) = &executed else { return Ok(executed) };
+    session.watched.has_changed |= replies.saw_change && !is_atomic;
     session.shared.figures.called_by_scripts(&replies.script_calls);
     if let Some((own, mark)) = session.listening.as_ref().zip(mark) {
         own.listener.track_since(&replies.reads, mark);

@@ -113,7 +113,7 @@ impl Outlet<'_> {
         let may_wait = output.len() < MAX_OUTPUT_BYTES
             && output.tail.is_none()
             && retries::unknown_outcome(session, output).is_none();
-        if may_wait { self.count(output) } else { self.send(session, output).await }
+        if may_wait { self.count(output) } else { boxed(self.send(session, output)).await }
     }
 
     /// Sends the replies, and the pushes that wait now.
@@ -180,8 +180,7 @@ impl Outlet<'_> {
     }
 
     /// Whether the client has [given up](super::presence). Call this before each command or batch.
-    pub(super) fn has_given_up(&mut self) -> bool {
-        let now = Instant::now();
+    pub(super) fn has_given_up(&mut self, now: Instant) -> bool {
         let is_delayed = self.input.presence.begin_step(now) || self.watch.is_after_stall(now);
         self.input.presence.has_given_up || is_delayed && self.has_gone()
     }

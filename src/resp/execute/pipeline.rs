@@ -54,7 +54,7 @@ pub(crate) async fn execute(
                 boxed(keep_order_of_pushes(session, spec)).await;
             }
             if session.queue.is_none() && precedence.must_yield(session, call) {
-                batch.finish(session, output, outlet).await?;
+                batch.finish_early(session, output, outlet).await?;
                 boxed(precedence::yield_to_waiters(session, &[*call])).await;
             }
             has_written |= spec.may_write() || spec.control == Some(Control::Exec);
@@ -65,11 +65,11 @@ pub(crate) async fn execute(
         last = found.as_ref().ok().map(|call| call.spec);
         match found {
             Err(failure) => {
-                batch.finish(session, output, outlet).await?;
+                batch.finish_early(session, output, outlet).await?;
                 refuse(session, &request, &failure, output);
             }
             Ok(call) if runs_alone(session, call.spec) || call.spec.may_block(&request) => {
-                batch.finish(session, output, outlet).await?;
+                batch.finish_early(session, output, outlet).await?;
                 boxed(alone(session, call, output, outlet)).await?;
             }
             Ok(call) => {
@@ -79,7 +79,7 @@ pub(crate) async fn execute(
                 if !batch.is_full() {
                     continue;
                 }
-                batch.finish(session, output, outlet).await?;
+                batch.finish_early(session, output, outlet).await?;
             }
         }
         if session.is_closing {
@@ -192,6 +192,16 @@ fn runs_alone(session: &Session, spec: &Spec) -> bool {
 }
 
 impl Batch<'_> {
+    /// As [`Batch::finish`], within a pipeline. It is boxed, so that the code of a batch exists only twice.
+    async fn finish_early(
+        &mut self,
+        session: &mut Session,
+        output: &mut Output,
+        outlet: &mut Outlet<'_>,
+    ) -> io::Result<()> {
+        if self.is_empty() { Ok(()) } else { boxed(self.finish(session, output, outlet)).await }
+    }
+
     /// Runs the commands: together, or else in parts.
     async fn finish(
         &mut self,
@@ -202,10 +212,11 @@ impl Batch<'_> {
         if self.is_empty() {
             return Ok(());
         }
-        if outlet.has_given_up() && self.may_write() {
+        let now = Instant::now();
+        if outlet.has_given_up(now) && self.may_write() {
             return boxed(outlet.abort(session, output)).await;
         }
-        let rest = outlet.attend(session.begin_command(), pin!(self.run(session, output))).await;
+        let rest = outlet.attend(session.begin_command(now), pin!(self.run(session, output, now))).await;
         match rest {
             Rest::None => {}
             rest => boxed(in_parts(rest, session, output, outlet)).await?,
@@ -240,10 +251,11 @@ async fn in_parts(
         consume_budget().await;
         let taken = length.clamp(1, calls.len());
         let mut batch = Batch::of(calls.get(..taken).unwrap_or_default());
-        if outlet.has_given_up() && batch.may_write() {
+        let now = Instant::now();
+        if outlet.has_given_up(now) && batch.may_write() {
             return boxed(outlet.abort(session, output)).await;
         }
-        let rest = outlet.attend(session.begin_command(), pin!(batch.run(session, output))).await;
+        let rest = outlet.attend(session.begin_command(now), pin!(batch.run(session, output, now))).await;
         let done;
         (done, length) = match rest {
             Rest::None => (taken, 2 * taken),
@@ -307,7 +319,7 @@ async fn single(session: &mut Session, call: Call<'_>, output: &mut Output, outl
     if control::waits_for_start(session, &call) {
         started = boxed(wait_for_start(session, outlet)).await;
     }
-    if outlet.has_given_up() && (spec.may_write() || spec.control.is_some()) {
+    if outlet.has_given_up(Instant::now()) && (spec.may_write() || spec.control.is_some()) {
         session.is_closing = true;
         return;
     }
@@ -400,9 +412,10 @@ async fn carry_out(
     if control::is_local_pubsub(session, spec) {
         return control::local_pubsub(session, &request, output).await;
     }
+    let now = Instant::now();
     let Some(control) = spec.control else {
         let mut batch = Batch::of(&[call]);
-        outlet.attend(session.begin_command(), pin!(batch.run(session, output))).await;
+        outlet.attend(session.begin_command(now), pin!(batch.run(session, output, now))).await;
         return Ok(());
     };
     match control {
@@ -410,7 +423,7 @@ async fn carry_out(
         Control::Exec => {
             let is_open = session.queue.is_some();
             let result =
-                outlet.attend(session.begin_command(), pin!(transaction::commit(session, output))).await;
+                outlet.attend(session.begin_command(now), pin!(transaction::commit(session, output))).await;
             if is_open {
                 control::show(session, &[call]);
             }
@@ -426,7 +439,7 @@ async fn carry_out(
         }
         control => {
             outlet
-                .attend(session.begin_command(), pin!(control::run(control, session, request, output)))
+                .attend(session.begin_command(now), pin!(control::run(control, session, request, output)))
                 .await
         }
     }

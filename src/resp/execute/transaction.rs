@@ -182,8 +182,8 @@ async fn run(
     }
     yield_to_waiters(session, &queued.on_keys).await;
     let begun = Instant::now();
-    let terms = Terms { is_atomic: true, watched, ..queued.terms.clone() };
-    let executed = evaluate::execute(session, "exec", &queued.on_keys, terms).await;
+    let mut terms = Terms { is_atomic: true, watched, ..queued.terms.clone() };
+    let executed = evaluate::execute(session, &queued.on_keys, &mut terms, begun).await;
     let result = match executed.map(Executed::into_replies) {
         Ok(replies) if replies.saw_change => {
             queued.undo(session).await;

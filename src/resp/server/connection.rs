@@ -37,6 +37,9 @@ const DRAIN_SILENCE: Duration = Duration::from_secs(2);
 /// Space for one read of dropped input.
 const DRAIN_READ_BYTES: usize = 16 << 10;
 
+/// The memory for replies that a connection keeps while it waits.
+const IDLE_OUTPUT_BYTES: usize = 256;
+
 /// The time at which a connection has to end.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum End {
@@ -185,14 +188,14 @@ impl<S: Stream> Connection<S> {
         Ok(())
     }
 
-    /// Reads more input. `false`: the connection is to end. While it waits, it holds no buffer but that of an
-    /// incomplete request.
+    /// Reads more input. `false`: the connection is to end. While it waits, it holds no buffer for input but
+    /// that of an incomplete request.
     async fn read(&mut self) -> io::Result<bool> {
         let Connection { stream, session, input, parser, output, watch, .. } = self;
         let readable = poll_fn(|context| {
             let readable = stream.poll_readable(context);
             if readable.is_pending() {
-                output.clear(0);
+                output.clear(IDLE_OUTPUT_BYTES);
                 input.presence.note_idle();
             }
             readable
@@ -299,7 +302,7 @@ impl<S: Stream> Connection<S> {
             let requests = parser.take(&mut input.buffer, std::mem::take(used));
             session.shared.figures.receive(before - input.buffer.len());
             input.last_request_bytes = if requests.ends.len() == 1 { requests.bytes.len() } else { 0 };
-            boxed(execute(session, &requests, output, &mut Outlet { stream, watch, input })).await?;
+            execute(session, &requests, output, &mut Outlet { stream, watch, input }).await?;
             *used = requests.recycled();
             input.release(session_bytes(session))?;
             if session.is_closing {

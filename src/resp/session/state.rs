@@ -303,9 +303,9 @@ impl Session {
     }
 
     /// Starts the time for which a command waits for a failover. The command asks the result whether the client has gone.
-    pub(crate) fn begin_command(&mut self) -> Arc<Liveness> {
+    pub(crate) fn begin_command(&mut self, now: Instant) -> Arc<Liveness> {
         self.requester.failover_deadline =
-            self.shared.gate.kv().ok().and_then(|kv| kv.failover.failover_deadline());
+            self.shared.gate.kv().ok().and_then(|kv| kv.failover.failover_deadline(now));
         let liveness = Arc::clone(self.requester.liveness.get_or_insert_default());
         liveness.set_needs_reply(false);
         liveness

@@ -8,7 +8,7 @@
 //! A [`Parser`] finds the requests in a buffer and notes the positions of their arguments. It copies nothing and reads
 //! no byte twice, even if requests arrive in small pieces. Errors begin with the texts of Redis.
 
-use bytes::{Buf, BytesMut};
+use bytes::{Buf, Bytes, BytesMut};
 
 use super::line::{Line, MAX_LINE_BYTES, number};
 use super::skip::Skip;
@@ -24,6 +24,10 @@ pub(crate) const WORD_BYTES: usize = 128;
 
 /// Words after which the parser begins no further request until the complete ones are taken.
 const WORDS_A_TURN: usize = 1 << 16;
+
+/// Requests up to this size leave their buffer at once. The next connection then reads into the same memory, while
+/// they wait for the log.
+const MAX_COPIED_BYTES: usize = 1 << 10;
 
 /// Longest request.
 pub(crate) const MAX_REQUEST_BYTES: usize = MAX_RESULT_BYTES;
@@ -88,7 +92,11 @@ impl Parser {
         spans.extend(self.spans.drain(taken..).map(|(start, end)| (start - whole, end - whole)));
         std::mem::swap(&mut self.spans, &mut spans);
         std::mem::swap(&mut self.ends, &mut ends);
-        let bytes = buffer.split_to(self.whole).freeze();
+        let bytes = if self.whole == buffer.len() && self.whole <= MAX_COPIED_BYTES {
+            Bytes::copy_from_slice(&std::mem::take(buffer))
+        } else {
+            buffer.split_to(self.whole).freeze()
+        };
         self.at -= self.whole;
         self.whole = 0;
         Requests { bytes, spans, ends }

@@ -202,7 +202,14 @@ impl ClusterSettings {
         let terms = Terms { principal: caller.principal, ..Terms::default() };
         let executed = self
             .keys
-            .execute(caller, "config", &[config_set(&requests)], terms, Consistency::Linearizable)
+            .execute(
+                caller,
+                "config",
+                &[config_set(&requests)],
+                &terms,
+                Consistency::Linearizable,
+                tokio::time::Instant::now(),
+            )
             .await?;
         check(&executed.into_replies())
     }

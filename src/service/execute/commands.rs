@@ -14,7 +14,7 @@ use std::pin::pin;
 
 use super::executor::Executor;
 use super::job::{Job, keys, pace};
-use super::plan::{Executed, READ_REPLY_BYTES};
+use super::plan::READ_REPLY_BYTES;
 use super::read_limit;
 use crate::boxed::boxed;
 use crate::commands::{Batch, Call, Flags, Replies, Terms, evaluate};
@@ -37,15 +37,8 @@ impl Executor {
         }
     }
 
-    /// Runs commands of a client of this node, and counts their operations.
-    pub(crate) async fn execute_here(&self, calls: &[Call<'_>], job: Job<'_>) -> Result<Executed, Error> {
-        match self.execute_plan(calls, job, true).await? {
-            Some(executed) => Ok(executed),
-            None => self.evaluate(calls, job).await.map(Executed::Evaluated),
-        }
-    }
-
-    async fn evaluate(&self, calls: &[Call<'_>], job: Job<'_>) -> Result<Replies, Error> {
+    /// Runs commands on a view or in a round.
+    pub(crate) async fn evaluate(&self, calls: &[Call<'_>], job: Job<'_>) -> Result<Replies, Error> {
         let Job { context, consistency, .. } = job;
         let mut terms = job.terms.clone();
         let free_reply_bytes = BATCH_REPLY_BYTES + calls.len() * COMMAND_REPLY_BYTES;
@@ -117,7 +110,7 @@ impl Executor {
         terms.takes_tail = false;
         terms.free_bytes = self.node.memory().free_bytes();
         let batch = if self.levels.is_legacy() {
-            match self.admit_legacy_commands(context, calls, terms).await? {
+            match boxed(self.admit_legacy_commands(context, calls, terms)).await? {
                 ControlFlow::Break(replies) => return Ok(replies),
                 ControlFlow::Continue(batch) => batch,
             }

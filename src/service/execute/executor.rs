@@ -36,7 +36,7 @@ impl Executor {
     ) -> Result<Read, Error> {
         self.access.check_staleness(consistency)?;
         if self.levels.is_legacy() {
-            self.admit_legacy_read(query).await?;
+            boxed(self.admit_legacy_read(query)).await?;
         }
         let read = self.node.peek_keys(context.principal, query, consistency, context.deadline).await?;
         match denied(&read.answer) {
@@ -52,36 +52,33 @@ impl Executor {
         transaction: Arc<Transaction>,
         reads: Vec<(usize, Query)>,
     ) -> Result<Reply, Error> {
-        boxed(async move {
-            if self.levels.is_legacy() {
-                self.admit_legacy_write(&transaction, &reads).await?;
-            }
-            let needs_look = transaction.principal != Principal::Anonymous || self.node.has_users();
-            if needs_look && self.refusal(&transaction, &reads).is_some() {
-                self.node.barrier(Consistency::Linearizable, context.deadline).await?;
-                self.refusal(&transaction, &reads).map_or(Ok(()), |denial| Err(Error::from(denial)))?;
-            }
-            context.reserve(self.limit_write(&transaction, &reads)?).await?;
-            let has_commands = !transaction.commands.is_empty();
-            let options = &context.write_options();
-            let reply = if transaction.commands.iter().any(|command| matches!(command, Command::Clear)) {
-                let principal = transaction.principal;
-                let has_cleared = |reply: &Reply| {
-                    reply.outcomes.iter().any(|outcome| matches!(outcome, Outcome::Cleared { .. }))
-                };
-                // Boxed, so that the future of every other write stays small.
-                boxed(self.audit.audited_clear(
-                    &context.acting_as(&principal),
-                    self.node.transact_shared(transaction, reads, options),
-                    has_cleared,
-                ))
-                .await?
-            } else {
-                self.node.transact_shared(transaction, reads, options).await?
+        if self.levels.is_legacy() {
+            boxed(self.admit_legacy_write(&transaction, &reads)).await?;
+        }
+        let needs_look = transaction.principal != Principal::Anonymous || self.node.has_users();
+        if needs_look && self.refusal(&transaction, &reads).is_some() {
+            boxed(self.node.barrier(Consistency::Linearizable, context.deadline)).await?;
+            self.refusal(&transaction, &reads).map_or(Ok(()), |denial| Err(Error::from(denial)))?;
+        }
+        context.reserve(self.limit_write(&transaction, &reads)?).await?;
+        let has_commands = !transaction.commands.is_empty();
+        let options = &context.write_options();
+        let reply = if transaction.commands.iter().any(|command| matches!(command, Command::Clear)) {
+            let principal = transaction.principal;
+            let has_cleared = |reply: &Reply| {
+                reply.outcomes.iter().any(|outcome| matches!(outcome, Outcome::Cleared { .. }))
             };
-            check_reply(reply, has_commands)
-        })
-        .await
+            // Boxed, so that the future of every other write stays small.
+            boxed(self.audit.audited_clear(
+                &context.acting_as(&principal),
+                self.node.transact_shared(transaction, reads, options),
+                has_cleared,
+            ))
+            .await?
+        } else {
+            self.node.transact_shared(transaction, reads, options).await?
+        };
+        check_reply(reply, has_commands)
     }
 
     fn refusal(&self, transaction: &Transaction, reads: &[(usize, Query)]) -> Option<Denial> {

@@ -9,8 +9,9 @@ use std::sync::Arc;
 use super::executor::{Executor, max_value_bytes};
 use super::job::Job;
 use super::read_limit::value_bytes;
-use crate::boxed::boxed;
-use crate::commands::{Call, Counts, Failure, Output, Plan, Protocol, Replies, Results, Shape, Terms};
+use crate::commands::{
+    Call, Counts, Failure, Output, Plan, Protocol, Replies, Results, Shape, Terms, positioned,
+};
 use crate::model::limits::{MAX_TRANSACTION_BYTES, MAX_TRANSACTION_COMMANDS, MAX_VALUE_BYTES};
 use crate::model::{
     Answer, Check, Command, Condition, FailedCheck, Feature, Key, Mode, Outcome, Query, Rules, Timestamp,
@@ -28,10 +29,10 @@ const MAX_COPIED_QUERIES: usize = 1_024;
 /// For each command, the shape of its reply or the error in its arguments.
 type Shapes = Vec<Result<Shape, Failure>>;
 
-/// The result of commands.
+/// The result of commands. Both kinds are boxed, because a result passes many functions on its way out.
 pub(crate) enum Executed {
-    Planned(Planned),
-    Evaluated(Replies),
+    Planned(Box<Planned>),
+    Evaluated(Box<Replies>),
 }
 
 /// Results that are not encoded yet, so that a connection sends large values from the memory of the store.
@@ -47,15 +48,15 @@ impl Executed {
     pub(crate) fn into_replies(self) -> Replies {
         let planned = match self {
             Executed::Planned(planned) => planned,
-            Executed::Evaluated(replies) => return replies,
+            Executed::Evaluated(replies) => return *replies,
         };
         let (mut counts, Reply { answers, outcomes, .. }) = (planned.counts, &planned.reply);
         counts.hits = answers.iter().filter(|answer| matches!(answer, Answer::Value(Some(_)))).count() as u64;
         counts.misses = answers.iter().filter(|answer| matches!(answer, Answer::Value(None))).count() as u64;
         let has_written = outcomes.iter().any(Outcome::is_success);
         let mut output = Output::bounded(planned.protocol, usize::MAX);
-        let starts = planned.write(&mut output);
-        let ends = starts.into_iter().chain([output.end()]).skip(1).map(|end| end as u32).collect();
+        let mut ends = Vec::with_capacity(planned.shapes.len());
+        planned.write(&mut output, |output, _| ends.push(output.end() as u32));
         Replies { counts, has_written, ..Replies::new(output, ends) }
     }
 
@@ -69,32 +70,31 @@ impl Executed {
 
     fn new(shapes: Shapes, reply: Reply, protocol: Protocol, counts: Counts) -> Executed {
         if reply.failed_check.is_some() {
-            return Executed::Evaluated(Replies { saw_change: true, ..Replies::default() });
+            return Executed::Evaluated(Box::new(Replies { saw_change: true, ..Replies::default() }));
         }
-        Executed::Planned(Planned { shapes, reply, protocol, counts })
+        Executed::Planned(Box::new(Planned { shapes, reply, protocol, counts }))
     }
 }
 
 impl Planned {
-    /// Writes the replies, and returns the position of each.
-    pub(crate) fn write(self, output: &mut Output) -> Vec<usize> {
+    /// Writes the replies. Calls `written` after each, with its start in the output.
+    pub(crate) fn write(self: Box<Self>, output: &mut Output, mut written: impl FnMut(&Output, usize)) {
         let mut results = Results::new(self.reply.answers, self.reply.outcomes, self.reply.now);
-        let write = |shape: &Result<Shape, Failure>| {
+        for shape in &self.shapes {
             let start = output.end();
             match shape {
                 Ok(shape) => shape.render(&mut results, output),
                 Err(failure) => output.fail(failure),
             }
-            start
-        };
-        self.shapes.iter().map(write).collect()
+            written(output, start);
+        }
     }
 }
 
 impl Executor {
     /// `None` if the commands need an evaluation, and have had no effect. With `is_counted`, this node counts their
     /// operations; otherwise the node of the client does.
-    pub(super) async fn execute_plan(
+    pub(crate) async fn execute_plan(
         &self,
         calls: &[Call<'_>],
         job: Job<'_>,
@@ -109,8 +109,7 @@ impl Executor {
         let result = if plan.commands.is_empty() {
             self.read_plan(plan.queries, job, is_counted).await
         } else {
-            // Boxed, so that a read does not move the far larger future of a write.
-            boxed(self.write_plan(plan, job, is_counted)).await.map(Some)
+            self.write_plan(plan, job, is_counted).await.map(Some)
         };
         match result {
             Err(Error::Misrouted) => Ok(None),
@@ -151,10 +150,9 @@ impl Executor {
             return None;
         }
         if calls.first().is_some_and(|call| call.spec.writes()) {
-            plan.commands.reserve(calls.len());
+            plan.commands = Vec::with_capacity(calls.len());
         } else {
-            plan.queries.reserve(calls.len());
-            plan.before.reserve(calls.len());
+            plan.queries = Vec::with_capacity(calls.len());
         }
         for call in calls {
             let shape = call.spec.planner?(&call.request, &mut plan).transpose()?;
@@ -194,7 +192,9 @@ impl Executor {
     ) -> Result<Option<Reply>, Error> {
         let Job { terms, consistency, context } = job;
         let asked = queries.len();
-        queries.extend(terms.watched.iter().map(|(key, _)| Query::Describe(key.clone())));
+        for (key, _) in &terms.watched {
+            queries.push(Query::Describe(key.clone()));
+        }
         let query = match queries.len() {
             0 => return Ok(Some(empty_reply())),
             1 => queries.swap_remove(0),
@@ -218,12 +218,8 @@ impl Executor {
             Answer::Many(answers) => answers,
             answer => vec![answer],
         };
-        let version =
-            |answer| if let Answer::Item(Some(item)) = answer { item.version } else { Version::ABSENT };
-        let mut versions = answers.drain(asked..).map(version).enumerate();
-        let changed = versions.find(|(at, version)| terms.watched[*at].1 != *version);
-        drop(versions);
-        let failed_check = changed.map(|(at, version)| FailedCheck { at, version });
+        let failed_check = first_change(&terms.watched, &answers[asked..]);
+        answers.truncate(asked);
         Ok(Some(Reply { outcomes: Vec::new(), answers, failed_check, now: read.now }))
     }
 
@@ -247,7 +243,7 @@ impl Executor {
         let may_split = is_unit || !plan.commands.iter().all(Command::stores_value);
         let (mode, principal) = (if is_unit { Mode::Multi } else { Mode::Each }, terms.principal);
         let (mut commands, mut total) = (plan.commands, empty_reply());
-        let mut reads = plan.before.into_iter().zip(plan.queries).peekable();
+        let mut reads = positioned(plan.queries, plan.before).peekable();
         self.failover.wait_for_leader(context).await?;
         while !commands.is_empty() {
             let rest = commands.split_off(if is_unit { commands.len() } else { fitting(&commands) });
@@ -283,6 +279,14 @@ impl Executor {
             && total.outcomes.iter().all(|outcome| *outcome == Outcome::OutOfMemory);
         if is_rejected { Err(Error::OutOfMemory) } else { Ok(total) }
     }
+}
+
+/// The first watched key that its description shows with another version.
+fn first_change(watched: &[(Key, Version)], descriptions: &[Answer]) -> Option<FailedCheck> {
+    descriptions.iter().zip(watched).enumerate().find_map(|(at, (answer, (_, seen)))| {
+        let version = if let Answer::Item(Some(item)) = answer { item.version } else { Version::ABSENT };
+        (version != *seen).then_some(FailedCheck { at, version })
+    })
 }
 
 /// The keys that queries name.

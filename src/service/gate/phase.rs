@@ -251,7 +251,10 @@ impl Gate {
 
     /// The service, or [`Error::Unavailable`] while the gate is closed.
     pub fn kv(&self) -> Result<&Kv, Error> {
-        self.kv.get().ok_or(Error::Unavailable(self.closed))
+        match self.kv.get() {
+            Some(kv) => Ok(kv),
+            None => Err(Error::Unavailable(self.closed)),
+        }
     }
 
     /// Whether the disk takes writes: `ok` or `full`. With a full disk the node stays ready, for it serves reads.

@@ -102,7 +102,7 @@ impl Kv {
             tag: tag.map(Tag::from),
             failover_deadline: self
                 .failover
-                .failover_deadline()
+                .failover_deadline(Instant::now())
                 .filter(|_| matches!(call, ShardCall::Execute(_))),
             // A call that reads keys names its principal.
             ..Principal::STRANGER.into()

@@ -3,6 +3,7 @@
 use std::pin::pin;
 
 use bytes::Bytes;
+use tokio::time::Instant;
 
 use super::span::Traced;
 use super::strings::Keys;
@@ -14,6 +15,7 @@ use crate::raft::Consistency;
 use crate::service::context::{Context, Requester};
 use crate::service::error::Error;
 use crate::service::execute::{Executed, Job, call, check};
+use crate::service::stats::Timed;
 use crate::telemetry::trace::{self, Sampled};
 
 impl Keys {
@@ -96,7 +98,7 @@ impl Keys {
         };
         let operation = calls.last().map_or("", |call| call.spec.name);
         let traced = Traced { calls: &calls, is_atomic: terms.is_atomic, database };
-        let work = pin!(self.execute(caller, operation, &calls, terms, consistency));
+        let work = pin!(self.execute(caller, operation, &calls, &terms, consistency, Instant::now()));
         Ok(traced.cover(trace::current().and_then(Sampled::child), work).await?.into_replies())
     }
 
@@ -111,40 +113,48 @@ impl Keys {
         caller: &Requester,
         operation: &'static str,
         calls: &[Call<'_>],
-        terms: Terms,
+        terms: &Terms,
         consistency: Consistency,
+        started: Instant,
     ) -> Result<Executed, Error> {
-        let mut timed = self.time(operation, caller, calls.iter().flat_map(Call::keys).next());
+        let context = Context::since(started, caller, self.config.request_timeout);
+        let mut timed = Timed::begin(self.past.as_deref(), &self.node, operation, context, None);
+        timed.calls = calls;
         timed.context.principal = &terms.principal;
         let work_time = work_time(&self.node, calls, terms.is_atomic, self.config.request_timeout);
         if !work_time.is_zero() {
             timed.context.allow_work(work_time);
         }
         let context = &timed.context;
-        let job = Job { terms: &terms, consistency, context };
-        let is_misrouted = |replies: &Replies| replies.ends.is_empty() && replies.misrouted.is_some();
-        let local = if self.router.owns_all(calls, &terms) {
-            Some(self.executor.execute_here(calls, job).await)
-        } else {
-            None
-        };
-        let result = match local
-            .filter(|local| !matches!(local, Ok(Executed::Evaluated(replies)) if is_misrouted(replies)))
-        {
+        let job = Job { terms, consistency, context };
+        let is_own = self.router.owns_all(calls, terms);
+        let planned = if is_own { self.executor.execute_plan(calls, job, true).await } else { Ok(None) };
+        let result = match planned.transpose() {
             Some(result) => result,
-            None => boxed(self.router.route(context)?.execute(calls, job)).await.map(Executed::Evaluated),
+            None => self.evaluate(calls, job, is_own).await.map(Executed::Evaluated),
         };
-        self.count_crossings(calls, &terms, result.as_ref().map_or(1, Executed::len));
+        self.count_crossings(calls, terms, result.as_ref().map_or(1, Executed::len));
         if let Ok(Executed::Evaluated(replies)) = &result {
             self.counters.evaluated(&replies.counts);
             replies.crossings.iter().for_each(|crossing| self.shards.cross_slot.add(crossing.clone()));
         } else if terms.is_atomic
             && result.is_ok()
-            && let Some(crossing) = Crossing::of_database(&self.shards.rules(), calls, &terms)
+            && let Some(crossing) = Crossing::of_database(&self.shards.rules(), calls, terms)
         {
             self.shards.cross_slot.add(crossing);
         }
         result
+    }
+
+    /// Runs commands that have no plan: on this shard if it seems to own their keys, and else on their owners.
+    async fn evaluate(&self, calls: &[Call<'_>], job: Job<'_>, is_own: bool) -> Result<Box<Replies>, Error> {
+        if is_own {
+            let replies = self.executor.evaluate(calls, job).await?;
+            if !replies.ends.is_empty() || replies.misrouted.is_none() {
+                return Ok(Box::new(replies));
+            }
+        }
+        boxed(self.router.route(job.context)?.execute(calls, job)).await.map(Box::new)
     }
 
     /// Counts the first `done` commands, or the transaction, if a second shard would reject them by their declared keys.

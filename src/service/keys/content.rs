@@ -21,6 +21,8 @@ use crate::service::execute::{call, check, max_value_bytes, read_limit};
 use crate::service::request::{Entry, Removal, remaining};
 use crate::service::shards::{MALFORMED, consistency_code, consistency_of, imports, reply_of};
 
+use tokio::time::Instant;
+
 const REASONS: [Reason; 4] = [Reason::Deleted, Reason::Expired, Reason::Evicted, Reason::Cleared];
 
 /// A key of any type.
@@ -201,8 +203,10 @@ impl Keys {
         let watched = version.map(|version| (key.clone(), version)).into_iter().collect();
         let terms = Terms { principal: caller.principal, is_atomic: true, watched, ..Terms::default() };
         let operation = calls.first().map_or("", |call| call.spec.name);
-        let replies =
-            self.execute(caller, operation, &calls, terms, Consistency::Linearizable).await?.into_replies();
+        let replies = self
+            .execute(caller, operation, &calls, &terms, Consistency::Linearizable, Instant::now())
+            .await?
+            .into_replies();
         match check(&replies) {
             Err(Error::InvalidArgument(_))
                 if replies.failure().is_some_and(|failure| failure.code == Code::ValueTooLarge) =>

@@ -84,6 +84,7 @@ impl Share {
     }
 
     /// Sets a part to `bytes` before they are allocated, unless it would have to wait.
+    #[inline]
     pub(crate) fn try_hold(&self, part: Part, bytes: usize) -> bool {
         self.set(&[(part, bytes)], Claim::New)
     }
@@ -98,6 +99,7 @@ impl Share {
     }
 
     /// Sets parts to bytes that are allocated already. After an error the front-end must drop the client.
+    #[inline]
     pub(crate) fn record(&self, parts: &[(Part, usize)]) -> std::io::Result<()> {
         if self.set(parts, Claim::Allocated) { Ok(()) } else { Err(std::io::ErrorKind::OutOfMemory.into()) }
     }
@@ -138,27 +140,35 @@ impl Share {
         self.waited_us.store(0, Relaxed);
     }
 
+    #[inline]
     fn part(&self, part: Part) -> usize {
         self.parts[part as usize].load(Relaxed)
     }
 
+    #[inline]
     fn total_with(&self, parts: &[(Part, usize)]) -> usize {
         parts.iter().fold(self.total.load(Relaxed), |total, &(part, bytes)| total - self.part(part) + bytes)
     }
 
+    /// Inlined, so that the loops over the few constant parts vanish.
+    #[inline(always)]
     fn set(&self, parts: &[(Part, usize)], claim: Claim) -> bool {
         let total = self.total_with(parts);
-        if counted(total) != counted(self.total.load(Relaxed)) {
-            if !self.budget.resize(&mut self.grant.lock(), counted(total), claim) {
-                return false;
-            }
-            if !self.is_counted() {
-                self.reset_stall();
-            }
+        if counted(total) != counted(self.total.load(Relaxed)) && !self.resize_grant(total, claim) {
+            return false;
         }
         parts.iter().for_each(|&(part, bytes)| self.parts[part as usize].store(bytes, Relaxed));
         self.total.store(total, Relaxed);
         true
+    }
+
+    #[cold]
+    fn resize_grant(&self, total: usize, claim: Claim) -> bool {
+        let is_granted = self.budget.resize(&mut self.grant.lock(), counted(total), claim);
+        if is_granted && !self.is_counted() {
+            self.reset_stall();
+        }
+        is_granted
     }
 }
 

@@ -33,8 +33,10 @@ pub(crate) struct Router {
 
 impl Router {
     pub(crate) fn route<'a>(&'a self, context: &'a Context<'a>) -> Result<Route<'a>, Error> {
-        let give_up =
-            self.failover.failover_deadline().map_or(context.deadline, |early| early.min(context.deadline));
+        let give_up = self
+            .failover
+            .failover_deadline(Instant::now())
+            .map_or(context.deadline, |early| early.min(context.deadline));
         Ok(Route { router: self, context, map: self.shards.map()?, give_up })
     }
 

@@ -6,6 +6,7 @@ use std::time::Duration;
 use super::node::Stats;
 use super::percentiles::Percentiles;
 use crate::clock::Clock;
+use crate::commands::Call;
 use crate::history::{Audit, Durations, FIGURES, FullSample, History, Kind, Sample, Slow, SlowDetails};
 use crate::model::{Key, Principal, Timestamp};
 use crate::raft::Node;
@@ -214,6 +215,8 @@ pub(crate) struct Timed<'a> {
     operation: &'static str,
     pub(crate) context: Context<'a>,
     key: Option<Key>,
+    /// Without a `key`, the first key of these commands stands in the log.
+    pub(crate) calls: &'a [Call<'a>],
     /// Bytes of the value that was read or written.
     pub(crate) bytes: u64,
 }
@@ -227,7 +230,7 @@ impl<'a> Timed<'a> {
         key: Option<Key>,
     ) -> Timed<'a> {
         let past = past.filter(|past| !past.slow.is_zero());
-        Timed { past, node, operation, context, key, bytes: 0 }
+        Timed { past, node, operation, context, key, calls: &[], bytes: 0 }
     }
 }
 
@@ -247,6 +250,9 @@ impl Drop for Timed<'_> {
                     .filter(|held| !held.kind.is_session())
                     .map(|token| token.label.to_string())
             });
+            if self.key.is_none() {
+                self.key = self.calls.iter().flat_map(Call::keys).next();
+            }
             // A copy, because a key may share the memory of a whole pipeline.
             let key = self
                 .key
