@@ -165,13 +165,13 @@ impl Group {
         }
     }
 
-    /// Lets openraft adopt the newest snapshot.
-    async fn adopt(&self, snapshot: &Snapshot, stopwatch: Stopwatch) -> Result<(), AdminError> {
-        let index = snapshot.meta.last_log_id.map_or(0, |id| id.index);
+    /// Waits until openraft knows the newest snapshot, which ends at `index`. It purges no further than that. Returns
+    /// whether the snapshot was new to it.
+    pub(super) async fn announce_snapshot(&self, index: u64) -> Result<bool, AdminError> {
         let is_known =
             |metrics: &RaftMetrics<TypeConfig>| metrics.snapshot.as_ref().is_some_and(|id| id.index >= index);
         if is_known(&self.raft.metrics().borrow_watched()) {
-            return Ok(());
+            return Ok(false);
         }
         self.raft.trigger().snapshot().await.map_err(|_| AdminError::Unavailable)?;
         let wait = self.raft.wait(Some(FOLLOW_UP));
@@ -185,6 +185,15 @@ impl Group {
         };
         let metrics = adopted.map_err(|error| AdminError::Failed(error.to_string()))?;
         metrics.running_state.map_err(|_| AdminError::Unavailable)?;
+        Ok(true)
+    }
+
+    /// Lets openraft adopt the newest snapshot.
+    async fn adopt(&self, snapshot: &Snapshot, stopwatch: Stopwatch) -> Result<(), AdminError> {
+        let index = snapshot.meta.last_log_id.map_or(0, |id| id.index);
+        if !self.announce_snapshot(index).await? {
+            return Ok(());
+        }
         let bytes = snapshot.snapshot.bytes;
         let duration_ms = stopwatch.elapsed().as_millis() as u64;
         // Snapshots follow one another on a full disk, and in a small store under load.

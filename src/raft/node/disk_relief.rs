@@ -239,6 +239,8 @@ impl Group {
     }
 
     async fn purge_to(&self, index: u64) -> Result<(), AdminError> {
+        // The policy may have taken this snapshot a moment ago.
+        self.announce_snapshot(index).await?;
         self.purge(index).await?;
         let end = Instant::now() + FREED_SPACE_TIMEOUT;
         match timeout_at(end, self.purged_to(index)).await {
