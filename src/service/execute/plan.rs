@@ -78,7 +78,7 @@ impl Executed {
 
 impl Planned {
     /// Writes the replies. Calls `written` after each, with its start in the output.
-    pub(crate) fn write(self: Box<Self>, output: &mut Output, mut written: impl FnMut(&Output, usize)) {
+    pub(crate) fn write(self, output: &mut Output, mut written: impl FnMut(&Output, usize)) {
         let mut results = Results::new(self.reply.answers, self.reply.outcomes, self.reply.now);
         for shape in &self.shapes {
             let start = output.end();
