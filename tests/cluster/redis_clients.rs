@@ -165,12 +165,16 @@ fn a_cut_off_follower_sends_clients_away() {
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs LD_PRELOAD")]
 fn slow_writes_outlast_the_quorum_timeout() {
-    let places = places(1).with("resp.quorum_timeout_ms", "10");
+    // A sole voter has no failover, and so no such timeout.
+    let places = places(3).with_default_timeouts().with("resp.quorum_timeout_ms", "10");
     let disk = SlowDisk::at(places.directory_of("slow"));
-    let mut node = places.try_begin_with(0, &shim::variables(Some(&disk), &[])).join().unwrap().unwrap();
+    let starts = [0, 1, 2].map(|n| places.try_begin_with(n, &shim::variables(Some(&disk), &[])));
+    let mut nodes = starts.map(|start| start.join().unwrap().unwrap());
+    let node = &mut nodes[0];
+    eventually("the cluster takes a write", || (ask(node, "SET n 0") == "+OK").then_some(()));
     disk.take(Duration::from_millis(300));
-    assert_eq!(ask(&mut node, "INCR n"), ":1");
-    assert_eq!(ask(&mut node, "APPEND n 0"), ":2");
+    assert_eq!(ask(node, "INCR n"), ":1");
+    assert_eq!(ask(node, "APPEND n 0"), ":2");
     assert!(disk.slow_syncs() >= 2);
 }
 
