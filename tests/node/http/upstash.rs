@@ -199,9 +199,12 @@ fn a_message_cannot_forge_an_event() {
         assert_eq!(next_data(&mut channel), r#"message,room/1,"x\r\n\ndata: message,room/1,forged""#);
         let binary = "error,room/1,ERR a message to room/1 cannot be sent as text; in base64 it is /w==";
         assert_eq!(next_data(&mut channel), binary);
-        let seen: Vec<_> = (0..4).map(|_| next_data(&mut pattern)).collect();
+        // The two channels may belong to different shards, whose messages have no common order.
+        let (forged, seen): (Vec<_>, Vec<_>) = (0..4)
+            .map(|_| next_data(&mut pattern))
+            .partition(|event| event.starts_with(r"error,room?*,ERR a message to room\ndata: forged cannot"));
+        assert_eq!(forged.len(), 1, "{seen:?}");
         assert_eq!(seen[0], "pmessage,room?*,room/1,a,b");
-        assert!(seen[3].starts_with(r"error,room?*,ERR a message to room\ndata: forged cannot"), "{seen:?}");
         drop((channel, pattern));
         wait_for_value("no subscriber", "0".to_owned(), || link.call("PUBLISH room/1 x"));
     }
