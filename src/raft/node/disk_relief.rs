@@ -87,6 +87,10 @@ impl Group {
                     // A snapshot of a large store takes long. Unless it ended the lack, most of the time
                     // belongs to other work.
                     let was_ended = self.host.wal.lack().is_none() || self.host.wal.lacks() != lacks;
+                    if was_ended {
+                        // Fast writers fill the freed space again, and a further trim frees it again.
+                        trim_at = Instant::now();
+                    }
                     let rest = if was_ended { Duration::ZERO } else { worked * REST_FACTOR };
                     retry_at = Instant::now()
                         + rest.max(if has_segment { RELIEF_DELAY } else { NOTHING_FREED_DELAY });
