@@ -26,8 +26,11 @@ fn writes_around_a_long_script_succeed_or_have_no_effect() {
     let (_directory, mut node) =
         alone(&[("http.request_timeout_ms", "2000"), ("scripts.max_time_ms", "30000")]);
     let [mut first, mut short, mut long, mut late] = [(); 4].map(|()| Link::to_node(&mut node));
+    first.check(&[("PING", "PONG")]);
     // The next two commands queue up behind this one, and share a round.
     first.begin_script(SLOW, "1 first 0.3");
+    // The node reads the script no later than this.
+    late.check(&[("PING", "PONG")]);
     short.begin(&["LPUSH short x"]);
     long.begin_script(SLOW, "1 long 4");
     assert_eq!(first.text(), "1");
