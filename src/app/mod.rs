@@ -23,6 +23,7 @@ mod listeners;
 mod memory;
 mod notes;
 mod open;
+mod polling;
 mod provision;
 mod redis;
 mod reload;

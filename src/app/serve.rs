@@ -12,6 +12,7 @@ use super::listeners::{Listening, administer, listen, listen_to_probes};
 use super::memory::MemorySampler;
 use super::notes::note_limit;
 use super::open::{Opened, is_first_start, open};
+use super::polling;
 use super::provision::Provision;
 use super::redis::announce_ready;
 use super::reload::{Reread, end_of_maintenance, follow_hang_ups};
@@ -20,7 +21,7 @@ use super::stop::{Resources, check_early_stop, stop};
 use super::warnings::{report, report_container};
 use crate::boxed::boxed;
 use crate::clock::SystemClock;
-use crate::config::{Config, Loaded, RedisServer};
+use crate::config::{Config, Loaded, RedisServer, available_cores};
 use crate::disk::{Disk, PidFile, Real, restrict_umask};
 use crate::history::History;
 use crate::kubernetes::{ApiServer, Duties, Pod};
@@ -53,9 +54,13 @@ pub(crate) fn serve_as(redis: Option<RedisServer>, loaded: Loaded, reread: Rerea
     report_container(&setup.sizing());
     let config = &setup.config;
     let cores = setup.cores();
-    let front = runtime("front", config.threads.front_on(cores))?;
+    let workers = config.threads.front_on(cores);
     let is_shared = config.peer.listen.is_none() && config.threads.are_shared_alone(cores);
-    let raft = (!is_shared).then(|| runtime("raft", config.threads.raft_on(cores))).transpose()?;
+    // On one core, or with a quota below two, polling would take the time of the log's threads or of the client.
+    let polls = is_shared && workers == 1 && available_cores() > 1;
+    let mut front = builder("front", workers);
+    let front = if polls { polling::build(&mut front) } else { front.build() }?;
+    let raft = (!is_shared).then(|| builder("raft", config.threads.raft_on(cores)).build()).transpose()?;
     let ended =
         front.block_on(boxed(run(loaded, reread, &setup, raft.as_ref().unwrap_or(&front).handle().clone())));
     // All that must be waited for has ended. A recovery that was called off may still run, and is cut off here.
@@ -64,8 +69,10 @@ pub(crate) fn serve_as(redis: Option<RedisServer>, loaded: Loaded, reread: Rerea
     ended
 }
 
-fn runtime(name: &'static str, workers: usize) -> Result<Runtime, Error> {
-    Ok(Builder::new_multi_thread().worker_threads(workers).thread_name(name).enable_all().build()?)
+fn builder(name: &'static str, workers: usize) -> Builder {
+    let mut builder = Builder::new_multi_thread();
+    builder.worker_threads(workers).thread_name(name).enable_all();
+    builder
 }
 
 /// Answers probes until a signal ends it: the process lives, but is not ready. It leaves the data directory alone, so
@@ -76,7 +83,7 @@ pub fn maintain(config: &Config) -> Result<(), Error> {
 
 /// Stands in for a node until a signal ends it, or until `end` does. Returns what `end` gave.
 fn stand_in<T>(config: &Config, end: impl Future<Output = T>) -> Result<Option<T>, Error> {
-    runtime("front", 1)?.block_on(async {
+    builder("front", 1).build()?.block_on(async {
         let mut signals = Signals::listen()?;
         let tasks = Tasks::new();
         let gate = Arc::new(Gate::closed("the node is under maintenance: its data directory is not in use"));
