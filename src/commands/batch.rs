@@ -223,7 +223,7 @@ impl Batch {
         Some(calls)
     }
 
-    /// Whether it may need the interpreter. Cheaper than [`Batch::calls`].
+    /// Whether it may need the interpreter.
     pub(crate) fn has_script(&self) -> bool {
         let mut lookup = Lookup::default();
         self.requests.iter().any(|request| lookup.find(&request).is_ok_and(|spec| spec.scripting.is_some()))

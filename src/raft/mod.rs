@@ -1,10 +1,10 @@
 //! Raft: replicates the store over all members. This folder is the only user of openraft.
 //!
 //! ```text
-//!  write -> propose -> openraft core -> log -> wal                 votes and entries in one stream
-//!                           |  committed
-//!                           v
-//!                         apply -> store -> outcomes to the callers
+//!  write -> propose -> commit: openraft -> log -> wal              votes and entries in one stream
+//!                         |  or a node without peers by itself
+//!                         v
+//!                       apply -> store -> outcomes to the callers
 //!  read  -> read (a quorum confirms the leader) -> store
 //!
 //!  outbound ~~> other members ~~> inbound      a follower forwards writes, asks for read indexes
@@ -29,6 +29,7 @@
 mod apply;
 mod bootstrap;
 mod cluster;
+mod commit;
 mod config;
 mod datadir;
 mod error;

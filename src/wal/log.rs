@@ -70,10 +70,6 @@ impl Wal {
         self.handle.writes_inline.store(!self.syncs_appends(), Ordering::Relaxed);
     }
 
-    pub(crate) fn writes_inline(&self) -> bool {
-        self.handle.writes_inline.load(Ordering::Relaxed)
-    }
-
     /// Opens the log in `dir`, or creates one there, and starts its threads. Everything in the log is
     /// durable when this returns.
     ///

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Prints the rates of one `redis-server` beside Valkey with the same flags. Needs valkey-server and redis-benchmark."""
+"""Prints the rates and CPU times of one `redis-server` beside Valkey with the same flags. Needs valkey-server and redis-benchmark."""
 
 import argparse
 import os
@@ -35,13 +35,19 @@ class Single(rig.Redis):
         subprocess.run(command, check=True, capture_output=True)
         return count / (time.monotonic() - started)
 
+    def measure(self, load, count):
+        """The rate, and the microseconds of CPU time for a request."""
+        before = self.cpu_seconds()
+        return self.rate(load, count), (self.cpu_seconds() - before) / count * 1e6
+
 
 def compare(servers, load, rounds):
     """The servers take turns of about a second."""
     counts = {server: server.rate(load, server.rate(load, 2_000) / 3) for server in servers}
-    rates = [[server.rate(load, count) for server, count in counts.items()] for _ in range(rounds)]
-    ratio = statistics.median(ours / theirs for ours, theirs in rates)
-    return f"{ratio:.2f} ({statistics.median(ours for ours, _ in rates):,.0f}/s)"
+    runs = [[server.measure(load, count) for server, count in counts.items()] for _ in range(rounds)]
+    ratio = statistics.median(ours[0] / theirs[0] for ours, theirs in runs)
+    (rate, cpu), (_, peer_cpu) = (map(statistics.median, zip(*side, strict=True)) for side in zip(*runs, strict=True))
+    return f"{ratio:.2f} ({rate:,.0f}/s; {cpu:.1f} and {peer_cpu:.1f} µs)"
 
 
 def main():

@@ -34,6 +34,7 @@ mod shard_commands;
 mod shards;
 mod slow_disk;
 mod slow_sync;
+mod sole;
 mod stop_guard;
 mod tls;
 mod upgrade;

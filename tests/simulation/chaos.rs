@@ -37,7 +37,10 @@ impl Chaos {
         while Instant::now() < end {
             let pause = self.random.millis(50, 1_200);
             sleep(pause).await;
-            match self.random.below(100) {
+            // A node without peers has no network and no membership.
+            let fault =
+                if self.hosts.len() == 1 { 42 + self.random.below(42) } else { self.random.below(100) };
+            match fault {
                 0..19 => self.partition(),
                 19..24 => self.filter(),
                 24..30 => self.delay(),
@@ -66,8 +69,12 @@ impl Chaos {
         let leader = self.hosts.iter().find(leads).cloned();
         match leader {
             Some(leader) if self.random.percent(50) => leader,
-            _ => Arc::clone(&self.hosts[self.random.index(FOUNDERS)]),
+            _ => self.founder(),
         }
+    }
+
+    fn founder(&mut self) -> Arc<Host> {
+        Arc::clone(&self.hosts[self.random.index(FOUNDERS.min(self.hosts.len()))])
     }
 
     /// Changes some ways, and later makes them whole.
@@ -132,11 +139,11 @@ impl Chaos {
 
     /// Whether all others know cluster time.
     fn others_are_warm(&self, but: usize) -> bool {
-        let others = self.hosts[..FOUNDERS].iter().filter(|host| host.number != but);
+        let others = self.hosts.iter().take(FOUNDERS).filter(|host| host.number != but);
         let warm = |host: &Arc<Host>| {
             host.age() > MIN_UPTIME && host.node().is_some_and(|(node, _)| node.status().leader.is_some())
         };
-        !self.net.is_cut() && others.into_iter().all(warm)
+        self.hosts.len() > 1 && !self.net.is_cut() && others.into_iter().all(warm)
     }
 
     async fn crash(&mut self) {
@@ -236,7 +243,7 @@ impl Chaos {
     /// Fills a host's disk for a while. Then some process dies, often the leader. A node must start on a full
     /// disk, and once there is space the cluster must continue as usual.
     async fn full_disk(&mut self) {
-        let host = Arc::clone(&self.hosts[self.random.index(FOUNDERS)]);
+        let host = self.founder();
         if host.node().is_none() {
             return;
         }

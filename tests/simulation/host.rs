@@ -85,6 +85,7 @@ fn number_of(address: SocketAddr) -> usize {
 }
 
 impl Host {
+    /// A host without seeds has no peer port.
     pub(crate) fn new(
         number: usize,
         seeds: &[usize],
@@ -117,7 +118,7 @@ impl Host {
             wal_keep_bytes: 0,
             snapshot: SnapshotConfig { every_s: 1_000_000, ..SnapshotConfig::default() },
             peer: PeerConfig {
-                listen: Some(address(self.number)),
+                listen: (!self.seeds.is_empty()).then(|| address(self.number)),
                 seeds: self.seeds.clone(),
                 learner: self.learner,
                 replace_after: Duration::from_secs(3),

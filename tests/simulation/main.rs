@@ -176,3 +176,10 @@ fn collections_keep_their_elements() {
     let total = run_seeds("collections_keep", SEEDS_WITH_COLLECTIONS, Workload::Collections);
     assert!(total.pops > 0, "no element was popped");
 }
+
+/// Goal: on a node without peers too, which commits by itself.
+#[test]
+fn a_sole_node_keeps_every_invariant() {
+    let total = run_seeds("a_sole_node", SEEDS_WITH_COLLECTIONS, Workload::Sole);
+    assert!(total.pops > 0, "no element was popped");
+}

@@ -82,6 +82,14 @@ pub(crate) enum Workload {
     Accounts,
     /// Redis clients use lists and hashes.
     Collections,
+    /// As `Collections`, on one node without a peer port.
+    Sole,
+}
+
+impl Workload {
+    fn has_collections(self) -> bool {
+        matches!(self, Workload::Collections | Workload::Sole)
+    }
 }
 
 /// Runs the simulation of a seed.
@@ -142,12 +150,15 @@ impl Simulation {
             let learner = number >= FOUNDERS && random.percent(30);
             Host::new(number, &founders, learner, &world, random.fork(number as u64))
         });
-        let hosts: Vec<Arc<Host>> = hosts.collect();
+        let hosts: Vec<Arc<Host>> = match workload {
+            Workload::Sole => vec![Host::new(0, &[], false, &world, random.fork(0))],
+            _ => hosts.collect(),
+        };
         let apart_ms = if random.percent(50) { 7_200_000 } else { 200 };
         for host in &hosts {
             host.clock.set_wrong(random.below(apart_ms) as i64 - apart_ms as i64 / 2);
         }
-        let calm = random.percent(50);
+        let calm = random.percent(50) && workload != Workload::Sole;
         let (logs, ledger) = Default::default();
         Simulation { world, hosts: Arc::new(hosts), logs, random, calm, workload, logins: 0, ledger }
     }
@@ -158,7 +169,7 @@ impl Simulation {
         if self.form().await {
             self.work().await;
             if self.recover().await {
-                if self.workload == Workload::Collections {
+                if self.workload.has_collections() {
                     self.worker(WORKERS).drain().await;
                     pops = self.ledger.lock().check(&history);
                 }
@@ -191,7 +202,7 @@ impl Simulation {
 
     /// The founders start, in any order.
     async fn form(&mut self) -> bool {
-        for host in &self.hosts[..FOUNDERS] {
+        for host in self.hosts.iter().take(FOUNDERS) {
             let (host, after) = (Arc::clone(host), self.random.millis(0, 500));
             tokio::spawn(async move {
                 sleep(after).await;
@@ -199,7 +210,7 @@ impl Simulation {
             });
         }
         let hosts = Arc::clone(&self.hosts);
-        self.eventually("forms", move || hosts[..FOUNDERS].iter().all(|host| host.is_ready())).await
+        self.eventually("forms", move || hosts.iter().take(FOUNDERS).all(|host| host.is_ready())).await
     }
 
     /// Waits until a condition holds. If it does not, the invariant with this name is violated.
@@ -228,23 +239,26 @@ impl Simulation {
         let history = self.world.history.clone();
         self.watch(stop.clone());
         let visitor = match self.workload {
-            Workload::Strings | Workload::Collections => None,
+            Workload::Strings | Workload::Collections | Workload::Sole => None,
             Workload::Accounts => {
                 let random = self.random.fork(8);
                 let visitor = Visitor::first(Arc::clone(&self.hosts), history.clone(), random).await;
                 Some(tokio::spawn(visitor.run(stop.clone())))
             }
         };
-        self.work_alone().await;
+        let has_followers = self.workload != Workload::Sole;
+        if has_followers {
+            self.work_alone().await;
+        }
         let mut client = |number: usize| {
             let random = self.random.fork(number as u64);
             Client::new(number, Arc::clone(&self.hosts), history.clone(), random)
         };
         let mut clients: Vec<_> =
             (0..CLIENTS).map(|number| tokio::spawn(client(number).run(stop.clone()))).collect();
-        let hoppers = CLIENTS + 1..CLIENTS + 1 + HOPPERS;
+        let hoppers = (CLIENTS + 1..CLIENTS + 1 + HOPPERS).filter(|_| has_followers);
         clients.extend(hoppers.map(|number| tokio::spawn(client(number).hop(stop.clone()))));
-        if self.workload == Workload::Collections {
+        if self.workload.has_collections() {
             clients.extend((0..WORKERS).map(|number| tokio::spawn(self.worker(number).run(stop.clone()))));
         }
         self.work_well().await;

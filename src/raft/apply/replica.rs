@@ -83,7 +83,7 @@ pub(crate) struct Replica {
     pub(crate) stream_ends: Arc<StreamEnds>,
     /// The reason why this node can apply nothing more, if there is one.
     pub(crate) refusal: OnceLock<Failure>,
-    /// Cancelled once openraft has dropped the state machine. Nothing is applied after that.
+    /// Cancelled once the state machine is dropped or has failed. Nothing is applied after that.
     pub(crate) state_machine_gone: CancellationToken,
     pub(super) log: GroupLog,
     /// Held while an entry is applied.

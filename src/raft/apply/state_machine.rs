@@ -3,40 +3,33 @@
 use std::io;
 use std::mem::take;
 use std::sync::Arc;
-use std::time::Duration;
 
 use futures_util::{Stream, TryStreamExt};
 use openraft::storage::{EntryResponder, RaftStateMachine};
 use openraft::{EntryPayload, OptionalSend, RaftSnapshotBuilder};
-use tokio::time::Interval;
 use tokio_util::sync::DropGuard;
 
 use super::replica::Replica;
 use super::snapshots::{Snapshot, SnapshotFile, Snapshots};
 use super::throttle::Throttle;
 use crate::boxed::{boxed, spawn_blocking};
-use crate::clock::ticks;
 use crate::raft::YieldPolicy;
 use crate::raft::log::PayloadReader;
-use crate::raft::types::{LogId, Payload, SnapshotMeta, StoredMembership, TypeConfig};
+use crate::raft::types::{Entry, LogId, SnapshotMeta, StoredMembership, TypeConfig};
 use crate::store::Effects;
-
-/// See [`StateMachine::delay_report`]. A request for a snapshot may wait this long.
-const MAX_REPORT_DELAY: Duration = Duration::from_millis(50);
 
 /// The raft core of a group.
 pub(crate) type Raft = openraft::Raft<TypeConfig, StateMachine>;
 
-/// Applies the entries that openraft has committed.
+/// Applies committed entries.
 pub(crate) struct StateMachine {
-    replica: Arc<Replica>,
-    snapshots: Snapshots,
+    pub(crate) replica: Arc<Replica>,
+    pub(crate) snapshots: Snapshots,
     effects: Effects,
     yield_policy: Arc<dyn YieldPolicy>,
     /// Commands since the last pause.
     commands: usize,
     throttle: Throttle,
-    report_ticks: Interval,
     /// Signals that openraft has dropped the state machine. Openraft does so when its task ends, also after a
     /// panic, and does not report it.
     _on_drop: DropGuard,
@@ -56,12 +49,11 @@ impl StateMachine {
             yield_policy,
             commands: 0,
             throttle: Throttle::default(),
-            report_ticks: ticks(MAX_REPORT_DELAY),
             _on_drop: gone,
         }
     }
 
-    async fn apply_one(&mut self, id: &LogId, payload: &Payload) -> io::Result<()> {
+    pub(crate) async fn apply_entry(&mut self, Entry { log_id: id, payload }: &Entry) -> io::Result<()> {
         match payload {
             EntryPayload::Blank => self.replica.apply_other(id, None),
             EntryPayload::Membership(membership) => {
@@ -81,13 +73,11 @@ impl StateMachine {
         Ok(())
     }
 
-    /// openraft reports the end of an apply to its core, which takes a whole turn for that. The clients have their replies
-    /// by then, so the report can wait for the turn of the next entry.
-    async fn delay_report(&mut self) {
-        tokio::select! {
-            biased;
-            () = self.replica.log.wait_for_entry_after(self.replica.applied_index()) => {}
-            _ = self.report_ticks.tick() => {}
+    /// Lets other tasks run between two entries, if the policy says so.
+    pub(crate) async fn pause(&mut self) {
+        if let Some(pause) = self.yield_policy.pause(self.commands) {
+            self.commands = 0;
+            pause.await;
         }
     }
 
@@ -139,17 +129,11 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         let mut payloads = PayloadReader::default();
         while let Some((entry, responder)) = entries.try_next().await? {
             let entry = payloads.fill(&self.replica.log, entry, entries.size_hint().0)?;
-            self.apply_one(&entry.log_id, &entry.payload).await?;
+            self.apply_entry(&entry).await?;
             if let Some(responder) = responder {
                 responder.send(());
             }
-            if let Some(pause) = self.yield_policy.pause(self.commands) {
-                self.commands = 0;
-                pause.await;
-            }
-        }
-        if self.replica.log.writes_inline() {
-            self.delay_report().await;
+            self.pause().await;
         }
         Ok(())
     }

@@ -87,7 +87,9 @@ impl Members {
         let Ok(effective) = self.effective().await else { return OverviewReply::default() };
         let leads = self.leader.batcher.term().is_some();
         let metrics = self.raft.metrics().borrow_watched().clone();
-        let last_index = metrics.last_log_index.unwrap_or(0);
+        let own_report = self.report();
+        // openraft does not see the entries of a node without peers.
+        let last_index = metrics.last_log_index.unwrap_or(0).max(own_report.applied);
         let own = self.leader.node;
         // Read before `tally` is locked: the first look in a new term replaces it.
         let mut troubles: BTreeMap<u64, String> =
@@ -95,7 +97,6 @@ impl Members {
         // Only answers count here. A member may send messages and still take none.
         let silences: BTreeMap<u64, u64> =
             effective.nodes().map(|(id, _)| (*id, self.unanswered_for(*id).as_millis() as u64)).collect();
-        let own_report = self.report();
         let tally = self.tally.lock();
         let members = effective.nodes().map(|(id, member)| {
             let (id, is_own) = (*id, *id == own);
@@ -134,7 +135,7 @@ impl Members {
             }
         });
         let members = members.collect();
-        let commit_index = metrics.local_committed.as_ref().map_or(0, |id| id.index);
+        let commit_index = metrics.local_committed.as_ref().map_or(0, |id| id.index).max(own_report.applied);
         OverviewReply { leads, last_index, commit_index, members }
     }
 

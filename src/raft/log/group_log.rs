@@ -3,8 +3,6 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use tokio::sync::Notify;
-
 use super::entry_traces::EntryTraces;
 use crate::raft::run_long;
 use crate::raft::types::GroupId;
@@ -28,14 +26,13 @@ pub(crate) struct GroupLog {
     wal: Wal,
     group: GroupId,
     traces: Arc<EntryTraces>,
-    appended: Arc<Notify>,
 }
 
 /// Each method calls the method of the same name of [`Wal`]. A read that waits for the disk delays no other
 /// task.
 impl GroupLog {
     pub(crate) fn new(wal: &Wal, group: GroupId) -> GroupLog {
-        GroupLog { wal: wal.clone(), group, traces: Arc::default(), appended: Arc::default() }
+        GroupLog { wal: wal.clone(), group, traces: Arc::default() }
     }
 
     /// The group of this log.
@@ -56,7 +53,7 @@ impl GroupLog {
         self.wal.entries(self.group.0)
     }
 
-    pub(super) fn log_id(&self, index: u64) -> Option<LogId> {
+    pub(crate) fn log_id(&self, index: u64) -> Option<LogId> {
         self.wal.log_id(self.group.0, index)
     }
 
@@ -64,16 +61,8 @@ impl GroupLog {
         self.wal.first_unwritten(self.group.0)
     }
 
-    pub(crate) fn writes_inline(&self) -> bool {
-        self.wal.writes_inline()
-    }
-
-    /// Waits for the next append, if the entry at `index` is the last one.
-    pub(crate) async fn wait_for_entry_after(&self, index: u64) {
-        let appended = self.appended.notified();
-        if self.entries().is_some_and(|(_, last)| last == index) {
-            appended.await;
-        }
+    pub(crate) fn write_inline(&self) {
+        self.wal.write_inline();
     }
 
     pub(crate) fn disk_bytes(&self) -> u64 {
@@ -113,15 +102,13 @@ impl GroupLog {
 
     pub(super) fn append(&self, entries: Vec<Entry>, done: Callback) {
         self.wal.append(self.group.0, entries, done);
-        self.appended.notify_waiters();
     }
 
     pub(super) fn append_synced(&self, entries: Vec<Entry>, done: Callback) {
         self.wal.append_synced(self.group.0, entries, done);
-        self.appended.notify_waiters();
     }
 
-    pub(super) fn save_committed(&self, id: LogId) {
+    pub(crate) fn save_committed(&self, id: LogId) {
         self.wal.save_committed(self.group.0, id);
     }
 

@@ -4,11 +4,9 @@
 //! vote and a truncation are awaited here, because openraft awaits these calls in its core.
 
 use std::fmt::Debug;
-use std::future::poll_fn;
 use std::io;
 use std::ops::{Bound, RangeBounds};
 use std::sync::Arc;
-use std::task::Poll;
 
 use futures_util::{Stream, stream};
 use openraft::entry::RaftEntry;
@@ -58,6 +56,63 @@ impl LogStore {
     /// Watches the index up to which the log is purged durably; `None` once the log has failed.
     pub(crate) fn watch_purged(&self) -> watch::Receiver<Option<u64>> {
         self.purged.subscribe()
+    }
+
+    pub(crate) fn log(&self) -> &GroupLog {
+        &self.log
+    }
+
+    /// Appends entries, and calls `report` once they may be committed.
+    pub(crate) fn submit(
+        &self,
+        entries: impl IntoIterator<Item = Entry>,
+        report: impl FnOnce(Result<(), wal::Error>) + Send + 'static,
+    ) {
+        let (mut records, mut grants, mut spans) = (Vec::new(), Vec::new(), Vec::new());
+        // The set of voters must survive a power cut in every durability mode.
+        let mut synced = false;
+        for entry in entries {
+            match &entry.payload {
+                EntryPayload::Normal(proposal) => {
+                    self.pending.appended(entry.index(), proposal);
+                    if let Some(context) = proposal.trace() {
+                        self.log.traces().note(entry.index(), context);
+                    }
+                    let context = self.log.traces().find(entry.index());
+                    spans.extend(context.and_then(|context| Span::child("fsync", context)));
+                    grants.extend(proposal.take_grant());
+                }
+                EntryPayload::Membership(membership) => {
+                    self.hard_state.appended(entry.index(), membership);
+                    synced = true;
+                }
+                EntryPayload::Blank => {}
+            }
+            records.push(to_record(&entry));
+        }
+        let pending = Arc::clone(&self.pending);
+        let done = Box::new(move |result: Result<(), wal::Error>| {
+            drop((grants, spans));
+            if result.is_err() {
+                pending.abandon();
+            }
+            report(result);
+        });
+        if synced {
+            self.log.append_synced(records, done);
+        } else {
+            self.log.append(records, done);
+        }
+    }
+
+    /// Starts a purge, whose end shows in [`LogStore::watch_purged`].
+    pub(crate) fn purge_upto(&self, upto: wal::LogId) {
+        let purged = Arc::clone(&self.purged);
+        let index = upto.index;
+        let done = Box::new(move |result: Result<(), wal::Error>| {
+            purged.send_modify(|at| *at = at.filter(|_| result.is_ok()).map(|at| at.max(index)));
+        });
+        self.log.purge_upto(upto, done);
     }
 
     /// Submits an operation to the log and waits until it is durable.
@@ -128,45 +183,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         I: IntoIterator<Item = Entry> + OptionalSend,
         I::IntoIter: OptionalSend,
     {
-        let (mut records, mut grants, mut spans) = (Vec::new(), Vec::new(), Vec::new());
-        // The set of voters must survive a power cut in every durability mode.
-        let mut synced = false;
-        for entry in entries {
-            match &entry.payload {
-                EntryPayload::Normal(proposal) => {
-                    self.pending.appended(entry.index(), proposal);
-                    if let Some(context) = proposal.trace() {
-                        self.log.traces().note(entry.index(), context);
-                    }
-                    let context = self.log.traces().find(entry.index());
-                    spans.extend(context.and_then(|context| Span::child("fsync", context)));
-                    grants.extend(proposal.take_grant());
-                }
-                EntryPayload::Membership(membership) => {
-                    self.hard_state.appended(entry.index(), membership);
-                    synced = true;
-                }
-                EntryPayload::Blank => {}
-            }
-            records.push(to_record(&entry));
-        }
-        let pending = Arc::clone(&self.pending);
-        let done = Box::new(move |result: Result<(), wal::Error>| {
-            drop((grants, spans));
-            if result.is_err() {
-                pending.abandon();
-            }
-            callback.io_completed(result.map_err(io::Error::other));
-        });
-        if synced {
-            self.log.append_synced(records, done);
-        } else {
-            self.log.append(records, done);
-        }
-        if self.log.writes_inline() {
-            // A task of openraft reports the write. If that runs now, the core commits the entry in this turn.
-            requeue_task().await;
-        }
+        self.submit(entries, move |result| callback.io_completed(result.map_err(io::Error::other)));
         Ok(())
     }
 
@@ -179,12 +196,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     }
 
     async fn purge(&mut self, upto: LogId) -> io::Result<()> {
-        let purged = Arc::clone(&self.purged);
-        let index = upto.index;
-        let done = Box::new(move |result: Result<(), wal::Error>| {
-            purged.send_modify(|at| *at = at.filter(|_| result.is_ok()).map(|at| at.max(index)));
-        });
-        self.log.purge_upto(to_wal(&upto), done);
+        self.purge_upto(to_wal(&upto));
         Ok(())
     }
 }
@@ -251,18 +263,6 @@ impl LogStore {
         };
         (start.max(first), end.min(last + 1))
     }
-}
-
-/// Lets the tasks that are ready run first. Unlike `yield_now`, this does not poll the sockets.
-fn requeue_task() -> impl Future<Output = ()> {
-    let mut has_yielded = false;
-    poll_fn(move |context| {
-        if std::mem::replace(&mut has_yielded, true) {
-            return Poll::Ready(());
-        }
-        context.waker().wake_by_ref();
-        Poll::Pending
-    })
 }
 
 /// The index after `part`, which was read from `start` on. The log has no gaps: an empty result means damage.

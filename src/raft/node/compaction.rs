@@ -165,9 +165,12 @@ impl Group {
         }
     }
 
-    /// Waits until openraft knows the newest snapshot, which ends at `index`. It purges no further than that. Returns
+    /// Waits until the committer knows the newest snapshot, which ends at `index`. It purges no further than that. Returns
     /// whether the snapshot was new to it.
     pub(super) async fn announce_snapshot(&self, index: u64) -> Result<bool, AdminError> {
+        if let Some(sole) = &self.sole {
+            return Ok(sole.announce_snapshot(index));
+        }
         let is_known =
             |metrics: &RaftMetrics<TypeConfig>| metrics.snapshot.as_ref().is_some_and(|id| id.index >= index);
         if is_known(&self.raft.metrics().borrow_watched()) {
@@ -218,6 +221,10 @@ impl Group {
 
     pub(super) async fn purge(&self, upto: u64) -> Result<(), AdminError> {
         if self.purged.borrow().is_some_and(|purged| upto <= purged) {
+            return Ok(());
+        }
+        if let Some(sole) = &self.sole {
+            sole.purge(upto);
             return Ok(());
         }
         self.raft.trigger().purge_log(upto).await.map_err(|_| AdminError::Unavailable)

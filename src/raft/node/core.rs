@@ -13,13 +13,14 @@ use crate::boxed::boxed;
 use crate::directory::FIRST_NODE;
 use crate::member::Member;
 use crate::raft::apply::{Raft, Replica, Retention, Snapshots, StateMachine};
-use crate::raft::datadir::{Recovery, noted};
+use crate::raft::commit::Sole;
+use crate::raft::datadir::{Recovery, TimeNote, noted};
 use crate::raft::log::{GroupLog, HardState, LogStore};
 use crate::raft::outbound::{NetworkFactory, Roster};
 use crate::raft::peer::{Guard, LocalIdentity};
 use crate::raft::proposal::Pending;
 use crate::raft::time::ClusterTime;
-use crate::raft::types::RoleChanges;
+use crate::raft::types::{RoleChanges, StoredMembership};
 use crate::raft::{Extras, Failure, OpenError, Options, config};
 use crate::sizing::Load;
 use crate::snapshot::Folder;
@@ -29,6 +30,7 @@ pub(super) struct Core {
     pub(super) raft: Raft,
     pub(super) roles: RoleChanges,
     pub(super) log: GroupLog,
+    log_store: LogStore,
     /// Index up to which the log is purged durably; `None` once the log has failed.
     pub(super) purged: watch::Receiver<Option<u64>>,
     pub(super) hard_state: Arc<HardState>,
@@ -36,6 +38,28 @@ pub(super) struct Core {
     pub(super) snapshots: Snapshots,
     pub(super) time: Arc<ClusterTime>,
     pub(super) roster: Roster,
+}
+
+/// The other members that a node has at its start.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Peers {
+    /// The node cannot be elected without another one.
+    Voters,
+    /// It is the only voter, but its membership has others or may change.
+    Possible,
+    /// It is the only member, and stays that.
+    None,
+}
+
+impl Peers {
+    fn of(membership: &StoredMembership, own: u64, advertise: &str) -> Peers {
+        if !matches!(membership.get_joint_config().as_slice(), [only] if only.iter().eq([&own])) {
+            return Peers::Voters;
+        }
+        // Removing a former address changes the membership too.
+        let is_closed = membership.nodes().all(|(id, member)| *id == own && member.advertise.is_empty());
+        if is_closed && advertise.is_empty() { Peers::None } else { Peers::Possible }
+    }
 }
 
 impl Core {
@@ -80,19 +104,44 @@ impl Core {
                 lease: Duration::from_millis(options.raft.election_max_ms),
             };
             let settings = Arc::new(config::openraft(&options.raft).validate().map_err(core_error)?);
-            let raft = openraft::Raft::build(host.identity.node, settings, network, store, machine).await;
+            let raft =
+                openraft::Raft::build(host.identity.node, settings, network, store.clone(), machine).await;
             let raft =
                 raft.map_err(|error| replica.refusal.get().cloned().map_or(core_error(error), died))?;
             let roles = RoleChanges::start(raft.server_metrics());
             raft.run();
-            Ok(Core { raft, roles, log, purged, hard_state, replica, snapshots, time, roster })
+            Ok(Core {
+                raft,
+                roles,
+                log,
+                log_store: store,
+                purged,
+                hard_state,
+                replica,
+                snapshots,
+                time,
+                roster,
+            })
         })
         .await
     }
 
-    /// Initializes the cluster if this node creates it. Returns whether this node is the only voter; it then
-    /// stands for election at once.
-    pub(super) async fn begin(&self, host: &Host, advertise: &str) -> Result<bool, OpenError> {
+    pub(super) fn time_note(&self, host: &Host) -> TimeNote {
+        let (time, replica) = (Arc::clone(&self.time), Arc::clone(&self.replica));
+        TimeNote::new(host.directory.clone(), host.identity.cluster, time, replica)
+    }
+
+    /// Commits in place of openraft, for [`Peers::None`].
+    pub(super) fn sole(&self, options: &Options) -> Sole {
+        let policy = Arc::clone(&options.yield_policy);
+        Sole::new(
+            self.log_store.clone(),
+            StateMachine::new(Arc::clone(&self.replica), self.snapshots.clone(), policy),
+        )
+    }
+
+    /// Initializes the cluster if this node creates it. The only voter stands for election at once.
+    pub(super) async fn begin(&self, host: &Host, advertise: &str) -> Result<Peers, OpenError> {
         tokio::select! {
             biased;
             failure = core_failure(&self.raft, &self.roles, &self.replica) => Err(died(failure)),
@@ -115,7 +164,7 @@ fn roster(options: &Options, host: &Host, log: &GroupLog, replica: &Replica, pee
     Roster::new(me, levels, (Arc::clone(&peers.secret), peers.transport.clone()), guard)
 }
 
-async fn begin(raft: &Raft, host: &Host, advertise: &str) -> Result<bool, OpenError> {
+async fn begin(raft: &Raft, host: &Host, advertise: &str) -> Result<Peers, OpenError> {
     let identity = host.identity;
     let is_creator = identity.node == FIRST_NODE;
     if is_creator && !raft.is_initialized().await.map_err(core_error)? {
@@ -127,15 +176,12 @@ async fn begin(raft: &Raft, host: &Host, advertise: &str) -> Result<bool, OpenEr
         }
         raft.initialize(founders).await.map_err(core_error)?;
     }
-    let alone = raft.with_raft_state(move |state| {
-        let configs = state.membership_state.effective().get_joint_config();
-        matches!(configs.as_slice(), [only] if only.iter().eq([&identity.node]))
-    });
-    let is_alone = alone.await.map_err(core_error)?;
-    if is_alone {
+    let membership = raft.with_raft_state(|state| Arc::clone(state.membership_state.effective()));
+    let peers = Peers::of(&*membership.await.map_err(core_error)?, identity.node, advertise);
+    if peers != Peers::Voters {
         raft.trigger().elect(false).await.map_err(core_error)?;
     }
-    Ok(is_alone)
+    Ok(peers)
 }
 
 /// The error of a start that ended with this failure.

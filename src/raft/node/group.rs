@@ -19,7 +19,7 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::{Duration, Instant};
 
-use super::core::Core;
+use super::core::{Core, Peers};
 use super::host::Host;
 use super::leadership::Leadership;
 use super::sizer::Sizer;
@@ -28,6 +28,7 @@ use crate::commands::Batch;
 use crate::model::Level;
 use crate::raft::apply::{LruSample, MemoryLimit, Raft, Replica, Snapshots};
 use crate::raft::cluster::{Members, MembersConfig};
+use crate::raft::commit::Sole;
 use crate::raft::datadir::TimeNote;
 use crate::raft::inbound::MemberHandles;
 use crate::raft::log::{GroupLog, HardState};
@@ -40,6 +41,8 @@ use crate::raft::{Extras, Options};
 pub(super) struct Group {
     pub(super) host: Arc<Host>,
     pub(super) raft: Raft,
+    /// Commits in place of `raft`, on a node without peers.
+    pub(super) sole: Option<Arc<Sole>>,
     /// The group's records in the log of the process.
     pub(super) log: GroupLog,
     /// Index up to which the log is purged durably; `None` once the log has failed.
@@ -81,7 +84,7 @@ impl Group {
         host: &Arc<Host>,
         core: Core,
         extras: Extras,
-        (advertise, first_level, is_alone): (&str, Level, bool),
+        (advertise, first_level, peers): (&str, Level, Peers),
     ) -> Group {
         let election = Duration::from_millis(options.raft.election_max_ms);
         let touches = Arc::new(LruSample::default());
@@ -90,7 +93,9 @@ impl Group {
         let batcher = Arc::new(Batcher::new(Arc::clone(&touches), host.wal.clone(), memory));
         let leadership =
             Leadership::new(&core, host, Arc::clone(&batcher), options.seed, extras, first_level);
-        let Core { raft, roles, log, purged, hard_state, replica, snapshots, time, roster } = core;
+        let sole = (peers == Peers::None).then(|| Arc::new(core.sole(options)));
+        let time_note = core.time_note(host);
+        let Core { raft, roles, log, purged, hard_state, replica, snapshots, time, roster, .. } = core;
         let node = host.identity.node;
         let leader = LeaderTracker::new(
             raft.clone(),
@@ -111,17 +116,12 @@ impl Group {
         let config = members_config(options, advertise);
         let members =
             Members::new(Arc::clone(&leader), Arc::clone(&hard_state), Arc::clone(&replica), config);
-        let time_note = TimeNote::new(
-            host.directory.clone(),
-            host.identity.cluster,
-            Arc::clone(&time),
-            Arc::clone(&replica),
-        );
         // A sole voter has made no promise to another member.
-        let must_be_quiet = !is_alone && hard_state.promised().is_some();
+        let must_be_quiet = peers == Peers::Voters && hard_state.promised().is_some();
         Group {
             host: Arc::clone(host),
             raft,
+            sole,
             read_lease: ReadLease::new(Arc::clone(&barrier), log.clone(), Arc::clone(&options.clock)),
             log,
             purged,

@@ -89,9 +89,6 @@ async fn enter(
     let recovered = blocking(options, move |options| recover_node(options, claimed, identity)).await?;
     peers.bootstrap.entered(identity.cluster);
     let Recovered { directory, lock, wal, log, folder, recovery } = recovered;
-    if options.peer.listen.is_none() {
-        wal.write_inline();
-    }
     let host = Arc::new(Host::new(options, identity, (directory, lock), wal, &peers));
     match Group::start(options, &host, (log, folder, recovery), peers, extras).await {
         Ok(group) => Ok(Node { host, group }),

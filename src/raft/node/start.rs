@@ -10,13 +10,14 @@ use std::sync::Arc;
 use futures_util::future::BoxFuture;
 use tokio::time::{Duration, Instant};
 
-use super::core::{Core, died};
+use super::core::{Core, Peers, died};
 use super::group::Group;
 use super::host::Host;
 use super::peer_setup::PeerSetup;
 use super::removal_watch;
 use crate::boxed::{boxed, spawn_blocking};
 use crate::raft::apply::Raft;
+use crate::raft::commit::Committer;
 use crate::raft::datadir::Recovery;
 use crate::raft::log::GroupLog;
 use crate::raft::{Extras, Failure, OpenError, Options, WriteError};
@@ -41,22 +42,24 @@ impl Group {
         let first_level = host.directory.first_level()?;
         let core = Core::start(options, host, recovered, &peers, &extras).await?;
         let raft = core.raft.clone();
-        let is_alone = match core.begin(host, &peers.advertise).await {
-            Ok(is_alone) => is_alone,
+        let others = match core.begin(host, &peers.advertise).await {
+            Ok(others) => others,
             Err(error) => {
                 stop_early(&raft, host).await;
                 return Err(error);
             }
         };
         let group =
-            Arc::new(Group::new(options, host, core, extras, (&peers.advertise, first_level, is_alone)));
+            Arc::new(Group::new(options, host, core, extras, (&peers.advertise, first_level, others)));
         peers.dispatcher.open(group.member_handles());
         group.spawn_tasks();
         group.spawn(
             "raft-read-lease",
             |group| async move { group.until_stopped(group.read_lease.renew()).await },
         );
-        if is_alone && let Err(error) = group.elected().await {
+        if others != Peers::Voters
+            && let Err(error) = group.elected().await
+        {
             group.batcher.close();
             host.tasks.stop(Instant::now() + FAILED_START_TIMEOUT).await;
             stop_early(&raft, host).await;
@@ -72,9 +75,13 @@ impl Group {
         self.spawn("raft-batcher", |group| async move {
             let time = Arc::clone(&group.time);
             let replica = Arc::clone(&group.replica);
+            let committer = group.sole.clone().map_or(Committer::Raft(group.raft.clone()), Committer::Sole);
             // This task ends with the core. The health task reports the reason.
-            group.batcher.run(group.raft.clone(), time, replica).await;
+            group.batcher.run(committer, time, replica).await;
         });
+        if let Some(sole) = self.sole.clone() {
+            self.spawn("raft-sole", |group| async move { sole.run(group.host.tasks.stopped()).await });
+        }
         self.spawn("raft-lead", |group| async move { group.until_stopped(group.leadership.run()).await });
         self.spawn("raft-forwarder", |group| async move { group.until_stopped(group.forwarder.run()).await });
         self.spawn("raft-batch-forwarder", |group| async move {

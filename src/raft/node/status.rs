@@ -7,6 +7,7 @@ use openraft::async_runtime::WatchReceiver;
 use super::handle::Node;
 use crate::model::{Answer, Key, Level, NodeId, Principal, Query};
 use crate::raft::cluster::matched;
+use crate::raft::commit::Sole;
 use crate::raft::read::Contact;
 use crate::raft::status::{Figures, LeaderFigures, Status, StoreStatus};
 use crate::raft::types::LogId;
@@ -19,6 +20,7 @@ impl Node {
     pub fn status(&self) -> Status {
         let metrics = self.group.raft.metrics().borrow_watched().clone();
         let index = |id: Option<LogId>| id.map_or(0, |id| id.index);
+        let applied_index = self.group.replica.applied_index();
         let state = self.group.log.state();
         let heard = self.group.contact.sample();
         // A small lag is no proof of data: the store may be waiting for its first entry or for a snapshot.
@@ -42,9 +44,9 @@ impl Node {
             term: metrics.current_term,
             leader: heard.map(NodeId),
             last_log_index,
-            commit_index: index(metrics.local_committed),
-            applied_index: self.group.replica.applied_index(),
-            snapshot_index: index(metrics.snapshot),
+            commit_index: index(metrics.local_committed).max(applied_index),
+            applied_index,
+            snapshot_index: self.group.sole.as_deref().map_or(index(metrics.snapshot), Sole::snapshot_index),
             purged_index: state.purged.map_or(0, |id| id.index),
             level: self.group.replica.store.read().level(),
             max_level: self.group.leader.roster.max_level(),

@@ -81,9 +81,8 @@ impl Writes<'_> {
         reads: Vec<(usize, Query)>,
         options: &WriteOptions<'_>,
     ) -> Result<Reply, WriteError> {
-        let Group { batcher, leader, forwarder, .. } = self.group;
-
-        if leader.is_alone() && !self.group.replica.diverged.load(Ordering::Relaxed) {
+        let Group { batcher, forwarder, .. } = self.group;
+        if self.is_alone() {
             return batcher.write(transaction, reads, options).await;
         }
         let attempt = |route, tag| {
@@ -111,16 +110,43 @@ impl Writes<'_> {
         options: &WriteOptions<'_>,
     ) -> Result<Replies, WriteError> {
         let batch = Arc::new(batch);
+        if self.is_alone() && options.tag.is_none() {
+            let started = Instant::now();
+            let result = self.evaluate_here(Arc::clone(&batch), options).await;
+            let is_unapplied = matches!(result, Err(WriteError::NoLeader));
+            if !is_unapplied || !options.may_repeat_unchecked(started) && options.has_client_gone().await {
+                return result;
+            }
+        }
+        boxed(self.evaluate_at_leader(batch, options)).await
+    }
+
+    /// Whether this node serves and no other one can lead, so that a write needs no tag and no failover.
+    fn is_alone(self) -> bool {
+        let Group { leader, host, replica, .. } = self.group;
+        leader.is_alone() && !host.is_ending() && !replica.diverged.load(Ordering::Relaxed)
+    }
+
+    async fn evaluate_here(
+        self,
+        batch: Arc<Batch>,
+        options: &WriteOptions<'_>,
+    ) -> Result<Replies, WriteError> {
+        let evaluated = self.group.batcher.evaluate(batch, options, Stages::begin("queue")).await?;
+        self.group.barrier.confirm_round(evaluated, options.deadline).await
+    }
+
+    async fn evaluate_at_leader(
+        self,
+        batch: Arc<Batch>,
+        options: &WriteOptions<'_>,
+    ) -> Result<Replies, WriteError> {
         let attempt = |route, tag| {
             let batch = Arc::clone(&batch);
             async move {
                 let options = &WriteOptions { tag, ..*options };
                 match route {
-                    Route::Here(_) => {
-                        let batcher = &self.group.leader.batcher;
-                        let evaluated = batcher.evaluate(batch, options, Stages::begin("queue")).await?;
-                        self.group.barrier.confirm_round(evaluated, options.deadline).await
-                    }
+                    Route::Here(_) => self.evaluate_here(batch, options).await,
                     Route::There(_, handle) if batch.size() > MAX_ROUND_BYTES => {
                         boxed(forward_long(*handle, batch, self.group.replica.level(), options)).await
                     }

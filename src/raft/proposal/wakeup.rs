@@ -20,7 +20,8 @@ use tokio::time::{Duration, timeout};
 /// Steady arrivals delay the first one by at most this many turns.
 const MAX_TURNS: usize = 8;
 
-/// After this many lone transactions in a row, the next one does not look for others.
+/// After this many lone transactions in a row, only one in so many looks for others. A transaction that commits at once
+/// would never meet another one.
 const LONE_STREAK: usize = 16;
 
 /// The longest time for which the sender waits for a front-end.
@@ -58,7 +59,8 @@ impl Wakeup {
             self.lone_arrivals.store(0, Ordering::Relaxed);
             return false;
         }
-        let is_streak = self.lone_arrivals.fetch_add(1, Ordering::Relaxed) >= LONE_STREAK;
+        let streak = self.lone_arrivals.fetch_add(1, Ordering::Relaxed);
+        let is_streak = streak > LONE_STREAK && !streak.is_multiple_of(LONE_STREAK);
         if is_streak {
             self.changed.notify_one();
         }

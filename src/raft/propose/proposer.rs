@@ -4,7 +4,6 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use openraft::errors::ClientWriteError;
 use tokio::time::{sleep, sleep_until};
 
 use super::batcher::Batcher;
@@ -16,10 +15,10 @@ use super::staging;
 use crate::boxed::boxed;
 use crate::model::{LogEntry, Touch, codec};
 use crate::raft::WriteError;
-use crate::raft::apply::{Raft, Replica, Throttle};
+use crate::raft::apply::{Replica, Throttle};
+use crate::raft::commit::Committer;
 use crate::raft::proposal::{Batch, InFlightSlot, ParcelKind, Proposal};
 use crate::raft::time::ClusterTime;
-use crate::raft::types::{TypeConfig, committed_leader, type_config};
 use crate::store::Unapplied;
 use crate::telemetry::trace::{Span, Stages};
 use crate::wal::Urgency;
@@ -36,7 +35,7 @@ const MAX_OVERLAPPED_COMMANDS: usize = 128;
 
 struct Proposer<'a> {
     batcher: &'a Batcher,
-    raft: Raft,
+    committer: Committer,
     time: Arc<ClusterTime>,
     replica: Arc<Replica>,
     pipeline: Pipeline,
@@ -52,8 +51,8 @@ struct Entry {
 
 impl Batcher {
     /// Proposes entries until the batcher is closed. One task runs this.
-    pub(crate) async fn run(&self, raft: Raft, time: Arc<ClusterTime>, replica: Arc<Replica>) {
-        Proposer { batcher: self, raft, time, replica, pipeline: Pipeline::default() }.run().await;
+    pub(crate) async fn run(&self, committer: Committer, time: Arc<ClusterTime>, replica: Arc<Replica>) {
+        Proposer { batcher: self, committer, time, replica, pipeline: Pipeline::default() }.run().await;
     }
 }
 
@@ -77,16 +76,7 @@ impl Proposer<'_> {
             };
             self.pipeline.push(&bytes, &batch.place, round);
             let entry_bytes = bytes.len() as u64;
-            let proposal = Proposal::waited_for(bytes, batch, grant);
-            let refused = proposal.clone();
-            let reply =
-                type_config::Reply::new(move |result: openraft::raft::ClientWriteResult<TypeConfig>| {
-                    if let (Err(error), Some(batch)) = (result, refused.take_batch()) {
-                        batch.fail(refusal(&error));
-                    }
-                });
-            let write = self.raft.write(proposal).with_leader(committed_leader(term)).responder(reply);
-            if write.await.is_err() {
+            if self.committer.commit(term, Proposal::waited_for(bytes, batch, grant)).await.is_err() {
                 return;
             }
             // Only the entry of a parcel can carry an eviction.
@@ -142,12 +132,11 @@ impl Proposer<'_> {
         }
         let commands = batches.iter().map(|waiting| waiting.batch.len()).sum();
         let overlaps = !in_flight.is_empty();
-        let is_bulk =
-            commands > MAX_OVERLAPPED_COMMANDS && !batches.iter().any(|waiting| waiting.batch.has_script());
         let plan = self.plan(in_flight);
         let Plan { at, number, .. } = plan;
-        let Evaluation { round, held, mut stages, touches } =
+        let Evaluation { round, held, mut stages, touches, has_scripts } =
             rounds::run(plan, &mut batches, &batcher.scripts).await;
+        let is_bulk = commands > MAX_OVERLAPPED_COMMANDS && !has_scripts;
         self.pipeline.must_drain = overlaps && !batches.is_empty() || is_bulk;
         if !batches.is_empty() {
             self.requeue(batches);
@@ -166,7 +155,7 @@ impl Proposer<'_> {
         let staged = tokio::select! {
             biased;
             () = sleep_until(staging::deadline(&batch.held)) => Err(WriteError::Overloaded),
-            staged = boxed(staging::stage(bytes, term, (&self.raft, &batcher.disks, &self.replica))) => staged,
+            staged = boxed(staging::stage(bytes, term, (&self.committer, &batcher.disks, &self.replica))) => staged,
             () = self.lead_ended(term) => Err(WriteError::NoLeader),
         };
         match staged {
@@ -280,12 +269,4 @@ fn batch_span<'a>(callers: impl Iterator<Item = &'a mut Option<Box<Stages>>>) ->
     }
     let (first, others) = requests.split_first()?;
     Span::linked("batch", *first, others)
-}
-
-/// Maps an error of raft. Only `ForwardToLeader` proves that the entry was never appended.
-fn refusal(error: &ClientWriteError<TypeConfig>) -> WriteError {
-    match error {
-        ClientWriteError::ForwardToLeader(_) => WriteError::NoLeader,
-        _ => WriteError::UnknownOutcome,
-    }
 }

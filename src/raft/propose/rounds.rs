@@ -119,6 +119,7 @@ pub(super) struct Evaluation {
     pub(super) held: Vec<Held>,
     pub(super) stages: Vec<Option<Box<Stages>>>,
     pub(super) touches: Vec<Touch>,
+    pub(super) has_scripts: bool,
 }
 
 impl Job {
@@ -147,19 +148,20 @@ pub(super) async fn run(plan: Plan, waiting: &mut VecDeque<Waiting>, scripts: &S
     waiting.retain(|waiting| !waiting.sender.is_closed());
     let jobs: Vec<_> = waiting.iter().map(Waiting::job).collect();
     let config = scripts.config.lock().with_millis(plan.replica.readings.parameter(Parameter::ScriptMillis));
-    if !jobs.iter().any(|job| job.batch.has_script()) {
-        let is_short = jobs.iter().map(Job::words).sum::<usize>() <= LONG_ROUND_WORDS;
-        let calls = if is_short { look_up(&jobs) } else { run_long(|| look_up(&jobs)) };
+    let is_short = jobs.iter().map(Job::words).sum::<usize>() <= LONG_ROUND_WORDS;
+    let calls = if is_short { look_up(&jobs) } else { run_long(|| look_up(&jobs)) };
+    if calls.iter().flatten().flatten().all(|call| call.spec.scripting.is_none()) {
         let is_quick = is_short && calls.iter().flatten().flatten().all(Call::is_quick);
         let work = || plan.evaluate((&jobs, &calls), (config, &Watchdog::default()), &AtomicUsize::new(0));
         return settle(if is_quick { work() } else { run_long(work) }, waiting);
     }
+    drop(calls);
     let current = Arc::<AtomicUsize>::default();
     let progress = Arc::clone(&current);
     let work =
         move |watchdog: &Watchdog| plan.evaluate((&jobs, &look_up(&jobs)), (config, watchdog), &progress);
     match scripts.run(work).await {
-        Ok(outcome) => return settle(outcome, waiting),
+        Ok(outcome) => return Evaluation { has_scripts: true, ..settle(outcome, waiting) },
         Err(Lost::Abandoned) => abandon(waiting, current.load(Ordering::Acquire), config),
         Err(Lost::NoThread) => {
             let (scripted, others): (VecDeque<_>, _) =
@@ -195,7 +197,7 @@ fn settle(Outcome { round, results, touches }: Outcome, waiting: &mut VecDeque<W
         }
     }
     debug_assert!(round.is_some() || !held.iter().any(|held| held.has_written), "a write has an entry");
-    Evaluation { round, held, stages, touches }
+    Evaluation { round, held, stages, touches, has_scripts: false }
 }
 
 /// Rejects the batch whose script is stuck. Those before it run again.
@@ -316,15 +318,16 @@ fn may_overlap(terms: &Terms) -> bool {
 /// Encodes the entry of a round.
 pub(super) fn encode(level: Level, at: Timestamp, touches: &[Touch], round: Round, held: &[Held]) -> Bytes {
     // One transaction may be larger than a full round. Freeing its mutations takes long too.
-    let is_long = round.mutations.len() > ROUND_MUTATIONS || round.size() > MAX_ROUND_BYTES;
-    let encode = move || codec::encode_round(&tags(&round, held), level, at, touches, &round);
+    let bytes = round.size();
+    let is_long = round.mutations.len() > ROUND_MUTATIONS || bytes > MAX_ROUND_BYTES;
+    let encode = move || codec::encode_round(&tags(bytes, held), level, at, touches, &round);
     if is_long { run_long(encode) } else { encode() }
 }
 
 /// The tags and the replies of the batches that have written.
-fn tags(round: &Round, held: &[Held]) -> Tags {
+fn tags(round_bytes: usize, held: &[Held]) -> Tags {
     // A round that exceeds one entry is staged, and has room for more.
-    let mut free_bytes = MAX_ROUND_BYTES.checked_sub(round.size()).unwrap_or(MAX_LOGGED_REPLY_BYTES);
+    let mut free_bytes = MAX_ROUND_BYTES.checked_sub(round_bytes).unwrap_or(MAX_LOGGED_REPLY_BYTES);
     let mut tags = Tags::default();
     for (tag, replies) in
         held.iter().filter(|held| held.has_written).filter_map(|held| Some((held.tag?, &held.replies)))

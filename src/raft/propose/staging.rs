@@ -8,7 +8,6 @@
 use std::collections::VecDeque;
 
 use bytes::Bytes;
-use openraft::raft::ClientWriteResult;
 use tokio::sync::oneshot;
 use tokio::time::{Duration, Instant};
 
@@ -16,9 +15,9 @@ use super::disks::DiskSpace;
 use crate::model::limits::MAX_ROUND_BYTES;
 use crate::model::{Feature, Level, Round, codec};
 use crate::raft::WriteError;
-use crate::raft::apply::{Raft, Replica};
+use crate::raft::apply::Replica;
+use crate::raft::commit::Committer;
 use crate::raft::proposal::{Held, Proposal};
-use crate::raft::types::{TypeConfig, committed_leader, type_config};
 use crate::wal::Urgency;
 
 /// A round that names more elements would keep reads waiting for tens of milliseconds.
@@ -46,7 +45,7 @@ pub(super) fn is_needed(round: &Round, level: Level) -> bool {
 pub(super) async fn stage(
     entry: Bytes,
     term: u64,
-    (raft, disks, replica): (&Raft, &DiskSpace, &Replica),
+    (committer, disks, replica): (&Committer, &DiskSpace, &Replica),
 ) -> Result<(), WriteError> {
     let _expectation = replica.staging.expect_entry(entry.clone());
     let mut in_flight = VecDeque::new();
@@ -57,25 +56,16 @@ pub(super) async fn stage(
         let grant = disks.room(part.len(), Urgency::Ordinary).await?;
         let proposal = Proposal::replicated(part);
         proposal.hold(grant);
-        let (sender, receiver) = oneshot::channel();
-        let reply = type_config::Reply::new(move |result: ClientWriteResult<TypeConfig>| {
-            // The staging may have ended.
-            let _ = sender.send(result.is_ok());
-        });
-        let write = raft.write(proposal).with_leader(committed_leader(term)).responder(reply);
-        write.await.map_err(|_| WriteError::Unavailable)?;
-        in_flight.push_back(receiver);
+        in_flight.push_back(committer.commit_part(term, proposal).await?);
     }
     applied(in_flight).await?;
     replica.staging.built().await;
     Ok(())
 }
 
-async fn applied(parts: impl IntoIterator<Item = oneshot::Receiver<bool>>) -> Result<(), WriteError> {
+async fn applied(parts: impl IntoIterator<Item = oneshot::Receiver<()>>) -> Result<(), WriteError> {
     for part in parts {
-        if part.await != Ok(true) {
-            return Err(WriteError::NoLeader);
-        }
+        part.await.map_err(|_| WriteError::NoLeader)?;
     }
     Ok(())
 }

@@ -118,16 +118,16 @@ impl Executor {
             Batch::new(calls, terms.clone())
         };
         self.failover.wait_for_leader(context).await?;
-        let write =
-            async { Ok::<_, Error>(self.node.writes().evaluate(batch, &context.write_options()).await?) };
+        let options = context.write_options();
+        let write = pin!(self.node.writes().evaluate(batch, &options));
         if calls.iter().any(|call| call.spec.flags.has(Flags::FLUSHES)) {
             return boxed(self.audit.audited_clear(context, write, |replies| replies.counts.clears > 0))
                 .await;
         }
-        write.await.inspect(|replies| {
-            if replies.counts.clears > 0 {
-                self.audit.note_clear(context);
-            }
-        })
+        let replies = write.await?;
+        if replies.counts.clears > 0 {
+            self.audit.note_clear(context);
+        }
+        Ok(replies)
     }
 }

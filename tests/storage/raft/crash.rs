@@ -18,6 +18,7 @@ use kvorum::raft::{AdminError, Config, Consistency, Node, OpenError, Options, Sn
 use kvorum::wal;
 use tokio::time::Instant;
 
+use super::committers::Committer;
 use crate::backup::support::eventually;
 
 const KEYS: u64 = 5;
@@ -88,10 +89,14 @@ async fn write(node: &Node, from: u64) -> u64 {
 
 /// Runs the workload until the power goes at `cut_off_at`. Returns how many writes were acknowledged.
 async fn run(disk: &Faulty, cut_off_at: Option<u64>, from: u64) -> u64 {
+    run_with(Committer::Sole, disk, cut_off_at, from).await
+}
+
+async fn run_with(committer: Committer, disk: &Faulty, cut_off_at: Option<u64>, from: u64) -> u64 {
     if let Some(operation) = cut_off_at {
         disk.cut_off_at(operation);
     }
-    match Node::open(options(disk)).await {
+    match Node::open(committer.set(options(disk))).await {
         Ok(node) => {
             let acknowledged = write(&node, from).await;
             // It fails where the disk is off.
@@ -106,8 +111,8 @@ async fn run(disk: &Faulty, cut_off_at: Option<u64>, from: u64) -> u64 {
 }
 
 /// Opens the disk after a crash and checks the prefix law. Returns the number of surviving writes.
-async fn recovered(disk: &Faulty, acknowledged: u64, what: &str) -> u64 {
-    let node = match Node::open(options(disk)).await {
+async fn recovered(committer: Committer, disk: &Faulty, acknowledged: u64, what: &str) -> u64 {
+    let node = match Node::open(committer.set(options(disk))).await {
         Ok(node) => node,
         Err(error) => panic!("{what}: refused: {error}\n{:?}", disk.trace()),
     };
@@ -123,24 +128,34 @@ fn runtime() -> tokio::runtime::Runtime {
 }
 
 /// How many disk operations a run without a crash takes.
-fn operations() -> u64 {
+fn operations(committer: Committer) -> u64 {
     let disk = Faulty::new();
-    assert_eq!(runtime().block_on(run(&disk, None, 0)), WRITES);
+    assert_eq!(runtime().block_on(run_with(committer, &disk, None, 0)), WRITES);
     disk.operations()
 }
 
 /// Crashes at points spread over writing, snapshots and purging keep all that was acknowledged.
 #[test]
 fn a_crash_at_any_operation_keeps_what_was_acknowledged() {
-    let operations = operations();
+    Committer::BOTH.into_iter().for_each(crash_at_any_operation);
+}
+
+fn crash_at_any_operation(committer: Committer) {
+    let operations = operations(committer);
     let step = (operations / 150).max(1) as usize;
     for (seed, cut_off_at) in (0..operations).step_by(step).enumerate() {
         let seed = seed as u64;
         runtime().block_on(async {
             let disk = Faulty::new();
-            let acknowledged = run(&disk, Some(cut_off_at + seed % step as u64), 0).await;
+            let acknowledged = run_with(committer, &disk, Some(cut_off_at + seed % step as u64), 0).await;
             let left = disk.after_power_cut(seed);
-            recovered(&left, acknowledged, &format!("cut at {cut_off_at}, seed {seed}")).await;
+            recovered(
+                committer,
+                &left,
+                acknowledged,
+                &format!("{committer:?}, cut at {cut_off_at}, seed {seed}"),
+            )
+            .await;
         });
     }
 }
@@ -148,19 +163,23 @@ fn a_crash_at_any_operation_keeps_what_was_acknowledged() {
 /// A crash during the recovery from a crash, and one of the writes that follow, lose nothing either.
 #[test]
 fn a_crash_while_recovering_keeps_what_was_acknowledged() {
-    let operations = operations();
+    Committer::BOTH.into_iter().for_each(crash_while_recovering);
+}
+
+fn crash_while_recovering(committer: Committer) {
+    let operations = operations(committer);
     for seed in 0..50 {
         runtime().block_on(async {
             let disk = Faulty::new();
-            let acknowledged = run(&disk, Some(operations * (seed + 3) / 55), 0).await;
+            let acknowledged = run_with(committer, &disk, Some(operations * (seed + 3) / 55), 0).await;
             let first = disk.after_power_cut(seed);
-            let _ = run(&first, Some(seed % 12), acknowledged).await;
+            let _ = run_with(committer, &first, Some(seed % 12), acknowledged).await;
             let second = first.after_power_cut(seed + 1_000);
-            let what = format!("seed {seed}");
-            let kept = recovered(&second, acknowledged, &what).await;
+            let what = format!("{committer:?}, seed {seed}");
+            let kept = recovered(committer, &second, acknowledged, &what).await;
             let third = second.after_kill();
-            let more = run(&third, Some(third.operations() + 40 + seed), kept).await;
-            recovered(&third.after_power_cut(seed + 2_000), more.max(kept), &what).await;
+            let more = run_with(committer, &third, Some(third.operations() + 40 + seed), kept).await;
+            recovered(committer, &third.after_power_cut(seed + 2_000), more.max(kept), &what).await;
         });
     }
 }

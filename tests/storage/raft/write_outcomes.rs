@@ -4,114 +4,18 @@
 //! can be held back, so that entries stay proposed and unanswered for as long as the test wants; the window
 //! of entries in flight is then full and further writes stay in the queue.
 
-use std::io;
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
 use kvorum::clock::SystemClock;
-use kvorum::disk::{Disk, Faulty, File, Lock, LockError, Space};
+use kvorum::disk::Faulty;
 use kvorum::model::{Answer, Command, Condition, Expiry, Key, Principal, Query, Transaction};
 use kvorum::raft::{Consistency, Node, Options, WriteError};
-use kvorum::wal;
-use parking_lot::{Condvar, Mutex};
+use kvorum::wal::{self, Durability};
 use tokio::time::Instant;
 
-/// Holds syncs back while it is closed.
-#[derive(Debug, Default)]
-struct Gate {
-    closed: Mutex<bool>,
-    moved: Condvar,
-}
-
-impl Gate {
-    fn set(&self, closed: bool) {
-        *self.closed.lock() = closed;
-        self.moved.notify_all();
-    }
-
-    fn pass(&self) {
-        let mut closed = self.closed.lock();
-        self.moved.wait_while(&mut closed, |closed| *closed);
-    }
-}
-
-#[derive(Debug, Clone)]
-struct GatedDisk(Faulty, Arc<Gate>);
-
-#[derive(Debug)]
-struct GatedFile(Arc<dyn File>, Arc<Gate>);
-
-impl GatedDisk {
-    fn gated(&self, file: Arc<dyn File>) -> Arc<dyn File> {
-        Arc::new(GatedFile(file, Arc::clone(&self.1)))
-    }
-}
-
-impl Disk for GatedDisk {
-    fn create(&self, path: &Path) -> io::Result<Arc<dyn File>> {
-        self.0.create(path).map(|file| self.gated(file))
-    }
-    fn open(&self, path: &Path) -> io::Result<Arc<dyn File>> {
-        self.0.open(path).map(|file| self.gated(file))
-    }
-    fn open_read(&self, path: &Path) -> io::Result<Arc<dyn File>> {
-        self.0.open_read(path)
-    }
-    fn read_dir(&self, path: &Path) -> io::Result<Vec<String>> {
-        self.0.read_dir(path)
-    }
-    fn exists(&self, path: &Path) -> io::Result<bool> {
-        self.0.exists(path)
-    }
-    fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
-        self.0.rename(from, to)
-    }
-    fn remove(&self, path: &Path) -> io::Result<()> {
-        self.0.remove(path)
-    }
-    fn remove_dir_all(&self, path: &Path) -> io::Result<()> {
-        self.0.remove_dir_all(path)
-    }
-    fn create_dir_all(&self, path: &Path) -> io::Result<()> {
-        self.0.create_dir_all(path)
-    }
-    fn sync_dir(&self, path: &Path) -> io::Result<()> {
-        self.0.sync_dir(path)
-    }
-    fn space(&self, path: &Path) -> io::Result<Space> {
-        self.0.space(path)
-    }
-    fn lock(&self, path: &Path) -> Result<Lock, LockError> {
-        self.0.lock(path)
-    }
-}
-
-impl File for GatedFile {
-    fn write_at(&self, offset: u64, bytes: &[u8]) -> io::Result<()> {
-        self.0.write_at(offset, bytes)
-    }
-    fn read_at(&self, offset: u64, buffer: &mut [u8]) -> io::Result<usize> {
-        self.0.read_at(offset, buffer)
-    }
-    fn len(&self) -> io::Result<u64> {
-        self.0.len()
-    }
-    fn set_len(&self, length: u64) -> io::Result<()> {
-        self.0.set_len(length)
-    }
-    fn allocate(&self, length: u64) -> io::Result<()> {
-        self.0.allocate(length)
-    }
-    fn sync_data(&self) -> io::Result<()> {
-        self.1.pass();
-        self.0.sync_data()
-    }
-    fn sync_all(&self) -> io::Result<()> {
-        self.1.pass();
-        self.0.sync_all()
-    }
-}
+use super::committers::Committer;
+use super::gate::{Gate, GatedDisk};
 
 fn options(disk: &GatedDisk) -> Options {
     Options {
@@ -144,8 +48,14 @@ async fn is_there(node: &Node, n: usize) -> bool {
 /// error.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn only_what_was_never_proposed_is_reported_as_not_applied() {
+    for committer in Committer::BOTH {
+        check_outcomes(committer).await;
+    }
+}
+
+async fn check_outcomes(committer: Committer) {
     let disk = GatedDisk(Faulty::new(), Arc::default());
-    let node = Node::open(options(&disk)).await.expect("a new node");
+    let node = Node::open(committer.set(options(&disk))).await.expect("a new node");
     disk.1.set(true);
     let mut results = Vec::new();
     for n in 0..20 {
@@ -168,4 +78,45 @@ async fn only_what_was_never_proposed_is_reported_as_not_applied() {
     }
     assert!((1..20).contains(&unknown), "some were proposed and some were not: {unknown}");
     node.close().await.expect("a clean stop");
+}
+
+/// Goal: while the log lacks an entry, nothing shows it. The proposer writes a small entry itself, and leaves a large one to
+/// the log's thread.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn nothing_shows_an_entry_before_the_log_has_it() {
+    for committer in Committer::BOTH {
+        for (durability, bytes) in
+            [(Durability::Always, 1), (Durability::Interval, 1), (Durability::Interval, 100_000)]
+        {
+            let what = format!("{committer:?}, {durability:?}, {bytes} bytes");
+            let gate = if durability == Durability::Always { Gate::default() } else { Gate::for_writes() };
+            let disk = GatedDisk(Faulty::new(), Arc::new(gate));
+            let mut options = committer.set(options(&disk));
+            options.wal = wal::Config { durability, segment_bytes: 1 << 20, ..options.wal };
+            let node = Node::open(options).await.expect("a new node");
+            let before = node.status().last_log_index;
+            disk.1.set(true);
+            let value = vec![b'v'; bytes].into();
+            let set =
+                Command::Set { key: key(0), value, expiry: Expiry::Never, condition: Condition::Always };
+            let (writer, deadline) = (node.clone(), Instant::now() + Duration::from_secs(60));
+            let write = tokio::spawn(async move { writer.write(Transaction::single(set), deadline).await });
+            // The stalled write may hold the thread that drives the timers.
+            while node.status().last_log_index == before {
+                assert!(Instant::now() < deadline, "{what}: the entry is appended");
+                std::thread::yield_now();
+            }
+            let (end, mut is_shown) = (Instant::now() + Duration::from_millis(200), false);
+            while Instant::now() < end && !is_shown {
+                is_shown =
+                    write.is_finished() || is_there(&node, 0).await || node.status().commit_index > before;
+                std::thread::yield_now();
+            }
+            disk.1.set(false);
+            assert!(!is_shown, "{what}");
+            write.await.expect("no panic").expect("the write");
+            assert!(is_there(&node, 0).await, "{what}");
+            node.close().await.expect("a clean stop");
+        }
+    }
 }

@@ -15,7 +15,7 @@ use crate::clock::SystemClock;
 use crate::disk::Faulty;
 use crate::model::{Command, Condition, Expiry, Key};
 use crate::raft::proposal::{Proposal, WriteOptions};
-use crate::raft::{OpenError, Options};
+use crate::raft::{OpenError, Options, PeerConfig};
 use crate::wal;
 
 const WAIT_LIMIT: Duration = Duration::from_secs(60);
@@ -24,6 +24,8 @@ fn options(disk: &Faulty) -> Options {
     Options {
         wal: wal::Config { segment_bytes: 64 << 10, ..wal::Config::default() },
         wal_keep_bytes: 0,
+        // With an address, the node commits through openraft.
+        peer: PeerConfig { advertise: Some("node:1".to_owned()), ..PeerConfig::default() },
         ..Options::new("/data", Arc::new(disk.clone()), Arc::new(SystemClock))
     }
 }
