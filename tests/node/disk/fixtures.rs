@@ -17,7 +17,7 @@ use crate::harness::{Node, eventually, program, wait_for_value};
 use crate::redis_server::server::Server;
 
 /// Each archive, and its feature level.
-const ARCHIVES: [(&str, u16); 12] = [
+const ARCHIVES: [(&str, u16); 13] = [
     ("level-1", 1),
     ("level-2", 2),
     ("level-3", 3),
@@ -30,10 +30,11 @@ const ARCHIVES: [(&str, u16); 12] = [
     ("level-7-75ef1ffc", 7),
     ("level-8-0.5.0", 8),
     ("level-8-71785147", 8),
+    ("level-9-0.6.0", 9),
 ];
 
 /// The archives that also have two shards.
-const SHARDED_ARCHIVES: [&str; 8] = [
+const SHARDED_ARCHIVES: [&str; 9] = [
     "level-4-097e722",
     "level-5-fbadf58",
     "level-6-0.3.0",
@@ -42,11 +43,18 @@ const SHARDED_ARCHIVES: [&str; 8] = [
     "level-7-75ef1ffc",
     "level-8-0.5.0",
     "level-8-71785147",
+    "level-9-0.6.0",
 ];
 
 /// The archives that also have volumes of `redis-server` and a line of backups.
-const DEPLOYED_ARCHIVES: [&str; 5] =
-    ["level-6-b1642af", "level-7-0.4.0", "level-7-75ef1ffc", "level-8-0.5.0", "level-8-71785147"];
+const DEPLOYED_ARCHIVES: [&str; 6] = [
+    "level-6-b1642af",
+    "level-7-0.4.0",
+    "level-7-75ef1ffc",
+    "level-8-0.5.0",
+    "level-8-71785147",
+    "level-9-0.6.0",
+];
 
 /// The amount that a restore adds to every version.
 const RESTORE_OFFSET: u64 = 1 << 32;
