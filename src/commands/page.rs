@@ -1,9 +1,9 @@
-//! The commands as a Markdown table, for the page of Redis commands.
+//! The commands as a Markdown table.
 
 use super::spec::Spec;
 use super::table::all;
 
-/// A row for each command and subcommand, by group. `tests/node/resp` compares the page with it.
+/// A row for each command and subcommand, by group, with its arguments and what it does.
 pub fn command_table() -> String {
     let mut table = String::from("| command | arguments | description |\n|---|---|---|\n");
     for spec in all().iter().filter(|spec| !spec.is_container()) {

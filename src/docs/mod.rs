@@ -104,7 +104,7 @@ pub mod kubernetes {}
 #[cfg_attr(doc, doc = include_str!("links.txt"), doc = include_str!("kubernetes_gitops.md"))]
 pub mod kubernetes_gitops {}
 
-#[cfg_attr(doc, doc = include_str!("links.txt"), doc = include_str!("kubernetes_shards.md"))]
+/// See [Shards with Helm](crate::docs::sharding#shards-with-helm).
 pub mod kubernetes_shards {}
 
 #[cfg_attr(doc, doc = include_str!("links.txt"), doc = include_str!("memory.md"))]
@@ -116,7 +116,7 @@ pub mod metrics {}
 #[cfg_attr(doc, doc = include_str!("links.txt"), doc = include_str!("migration.md"))]
 pub mod migration {}
 
-#[cfg_attr(doc, doc = include_str!("links.txt"), doc = include_str!("opentelemetry.md"))]
+/// See [OpenTelemetry](crate::docs::metrics#opentelemetry).
 pub mod opentelemetry {}
 
 #[cfg_attr(doc, doc = include_str!("links.txt"), doc = include_str!("operations.md"))]
@@ -137,7 +137,7 @@ pub mod redis_cluster {}
 #[cfg_attr(doc, doc = include_str!("links.txt"), doc = include_str!("redis_commands.md"))]
 pub mod redis_commands {}
 
-#[cfg_attr(doc, doc = include_str!("links.txt"), doc = include_str!("redis_files.md"))]
+/// See [Dumps, and the way back to Redis](crate::docs::redis_server#dumps-and-the-way-back-to-redis).
 pub mod redis_files {}
 
 #[cfg_attr(doc, doc = include_str!("links.txt"), doc = include_str!("redis_server.md"))]
@@ -158,7 +158,7 @@ pub mod security {}
 #[cfg_attr(doc, doc = include_str!("links.txt"), doc = include_str!("sharding.md"))]
 pub mod sharding {}
 
-#[cfg_attr(doc, doc = include_str!("links.txt"), doc = include_str!("testing.md"))]
+/// See `.github/TESTING.md` in the source.
 pub mod testing {}
 
 #[cfg_attr(doc, doc = include_str!("links.txt"), doc = include_str!("tls.md"))]
@@ -167,7 +167,7 @@ pub mod tls {}
 #[cfg_attr(doc, doc = include_str!("links.txt"), doc = include_str!("undo.md"))]
 pub mod undo {}
 
-#[cfg_attr(doc, doc = include_str!("links.txt"), doc = include_str!("tuning.md"))]
+/// See [Tuning](crate::docs::guarantees#tuning).
 pub mod tuning {}
 
 #[cfg_attr(doc, doc = include_str!("links.txt"), doc = include_str!("upgrade.md"))]

@@ -5,7 +5,7 @@
 //! give it.
 //!
 //! The pages in `src/docs` are read as files and through rustdoc, where no page is a file. So a page leads to another one by
-//! name only: `[text][http]`, with the name defined in the page and in `links.txt`.
+//! name only: `[text][http-errors]`. The page and `links.txt` both define the name, and must agree on the page and the section.
 
 use crate::project::{Project, Violation};
 
@@ -52,14 +52,22 @@ pub(crate) fn check_links(project: &Project) -> Vec<Violation> {
             }
             match name {
                 None => note(format!("`{target}`: rustdoc has no such file; lead to a page by its name")),
-                Some(name) if !names.contains(&format!("[{name}]: crate::docs::")) => {
-                    note(format!("`{name}` is not in {NAMES}"));
+                Some(name) => {
+                    let definition = format!("[{name}]: {}", rustdoc_target(file, &target));
+                    if !names.lines().any(|line| line == definition) {
+                        note(format!("{NAMES} lacks `{definition}`"));
+                    }
                 }
-                Some(_) => {}
             }
         }
     }
     violations
+}
+
+/// The module and the section that show the target of a link in `file`.
+fn rustdoc_target(file: &str, target: &str) -> String {
+    let path = resolved(file, target);
+    format!("crate::docs::{}", path.trim_start_matches(PAGES).replace(".md", "").replace('/', "::"))
 }
 
 /// A link as it is written.
@@ -212,11 +220,16 @@ mod tests {
     #[test]
     fn a_page_leads_to_another_by_name() {
         let links = |text| {
-            let names = (NAMES, "[http]: crate::docs::http\n");
-            found(check_links, &[("src/docs/http.md", ""), ("src/docs/testing.md", text), names])
+            let names = (NAMES, "[http]: crate::docs::http\n[http-errors]: crate::docs::http#errors\n");
+            let http = ("src/docs/http.md", "## Errors\n## Batches\n");
+            found(check_links, &[http, ("src/docs/guide/start.md", text), names])
         };
-        assert_eq!(links("See [HTTP][http].\n\n[http]: http.md"), Vec::<String>::new());
-        assert_eq!(links("[api]: http.md"), ["src/docs/testing.md:1: `api` is not in src/docs/links.txt"]);
-        assert_eq!(links("[HTTP](http.md)").len(), 1);
+        assert_eq!(links("See [HTTP][http].\n\n[http]: ../http.md"), Vec::<String>::new());
+        assert_eq!(links("[http-errors]: ../http.md#errors"), Vec::<String>::new());
+        let expected = ["src/docs/guide/start.md:1: src/docs/links.txt lacks `[api]: crate::docs::http`"];
+        assert_eq!(links("[api]: ../http.md"), expected);
+        assert_eq!(links("[http-errors]: ../http.md#batches").len(), 1, "rustdoc shows another section");
+        assert_eq!(links("[http-errors]: ../http.md").len(), 1, "the file leads to the top of the page");
+        assert_eq!(links("[HTTP](../http.md)").len(), 1);
     }
 }

@@ -947,7 +947,7 @@ def pages_are_light_and_strict(pages, cluster):
 
 
 def pictures(pages, cluster):
-    """The pictures of the README: a key, and the figures after two minutes of a gentle load with a change of leader."""
+    """The pictures of the README: a key, Swagger UI, and the figures of a gentle load with a change of leader."""
     PICTURES.mkdir(exist_ok=True)
     page = pages.open("/stats", width=1200, height=700)
     urls = ",".join(cluster.url(node) for node in range(3))
@@ -964,6 +964,9 @@ def pictures(pages, cluster):
     _shop(cluster)
     page = pages.open("/keys?opened=cache:&key=user:1", width=1200, height=720)
     page.screenshot(path=PICTURES / "keys.png")
+    page = pages.open("/docs", width=1200, height=720)
+    page.locator(".opblock").first.wait_for()
+    page.screenshot(path=PICTURES / "swagger.png")
 
 
 pictures.settings = {"store.max_bytes": "2MiB"}

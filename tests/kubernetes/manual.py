@@ -17,7 +17,7 @@ class Manual:
 
     def __init__(self, directory, namespace):
         self.directory = directory
-        self.blocks = blocks_of("guide/kubernetes.md") + blocks_of("kubernetes.md") + blocks_of("kubernetes_shards.md")
+        self.blocks = blocks_of("guide/kubernetes.md") + blocks_of("kubernetes.md") + blocks_of_shards()
         self.blocks += blocks_of("kubernetes_gitops.md")
         self.blocks += [block for block in blocks_of("upgrade.md") if block.startswith(("helm ", "kubectl "))]
         self.unused = set(self.blocks)
@@ -60,6 +60,10 @@ class Manual:
 
 def blocks_of(page):
     return re.findall(r"```sh\n(.*?)```", (PAGES / page).read_text(), re.DOTALL)
+
+
+def blocks_of_shards():
+    return [block for block in blocks_of("sharding.md") if "helm " in block or "kubectl " in block]
 
 
 def commands_of(notes):

@@ -6,7 +6,7 @@ import pytest
 
 from bucket import URL, Bucket
 from cluster import Release, eventually, recycle_volumes
-from manual import Manual, blocks_of, commands_of
+from manual import Manual, blocks_of_shards, commands_of
 
 pytestmark = pytest.mark.short
 
@@ -208,5 +208,5 @@ def test_no_command_is_left_out(manual):
     """Goal: a new block needs a test here, in test_shards.py, test_subchart.py or tenant.py. The image is given."""
     for words in ("helm dependency update", "in (node,shard)"):
         manual.block(words)
-    unused = manual.unused - set(blocks_of("kubernetes_shards.md"))
+    unused = manual.unused - set(blocks_of_shards())
     assert [block for block in unused if not block.startswith("docker build")] == []

@@ -7,7 +7,7 @@ import pytest
 
 from cluster import Release, eventually, is_ready, recycle_volumes
 from load import KEYS, WRITERS
-from manual import Manual, blocks_of, commands_of
+from manual import Manual, blocks_of_shards, commands_of
 
 pytestmark = pytest.mark.short
 
@@ -220,5 +220,5 @@ def test_two_shards_are_restored(manual, release):
 
 
 def test_no_command_is_left_out(manual):
-    """Goal: a new block on the manual's page about shards needs a test here."""
-    assert [block for block in blocks_of("kubernetes_shards.md") if block in manual.unused] == []
+    """Goal: a new block in the manual's section on shards with Helm needs a test here."""
+    assert [block for block in blocks_of_shards() if block in manual.unused] == []
