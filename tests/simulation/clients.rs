@@ -111,8 +111,9 @@ impl Client {
     }
 
     async fn read_twice(&mut self, key: &str) {
-        let (first, further) =
-            (self.random.index(self.hosts.len()), 1 + self.random.index(self.hosts.len() - 1));
+        let first = self.random.index(self.hosts.len());
+        // A sole host is asked twice.
+        let further = 1 + self.random.index((self.hosts.len() - 1).max(1));
         for at in [first, (first + further) % self.hosts.len()] {
             let lease = self.random.percent(40);
             self.ask(at, key.to_owned(), Ask::Get { lease }, Duration::from_millis(500)).await;

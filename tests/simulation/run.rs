@@ -1,7 +1,8 @@
 //! One simulation, from its seed: a cluster forms, works during faults, recovers, and is checked.
 
+use std::cell::Cell;
 use std::fmt;
-use std::sync::Arc;
+use std::sync::{Arc, Once};
 
 use kvorum::raft::AdminError;
 use parking_lot::Mutex;
@@ -94,7 +95,19 @@ impl Workload {
 
 /// Runs the simulation of a seed.
 pub(crate) fn run(seed: u64, workload: Workload) -> Report {
-    in_simulated_time(seed, |world, random| Simulation::new(world, random, workload).run())
+    thread_local!(static HAS_PANICKED: Cell<bool> = const { Cell::new(false) });
+    static HOOK: Once = Once::new();
+    HOOK.call_once(|| {
+        let print = std::panic::take_hook();
+        std::panic::set_hook(Box::new(move |panic| {
+            HAS_PANICKED.set(true);
+            print(panic);
+        }));
+    });
+    let report = in_simulated_time(seed, |world, random| Simulation::new(world, random, workload).run());
+    // The runtime catches the panic of a task, whose checks would then be missing.
+    assert!(!HAS_PANICKED.take(), "a task has panicked");
+    report
 }
 
 /// Lets something happen in a world of its own.
@@ -227,6 +240,11 @@ impl Simulation {
                 let states: Vec<_> = states.collect();
                 self.world.history.wrong(what, format!("not in {RECOVERY_TIMEOUT:?}: {states:?}"));
                 return false;
+            }
+            if self.hosts.iter().all(|host| host.node().is_none()) {
+                // Nothing holds simulated time for a log's thread that has not yet used the disk. Without a running
+                // node, the whole timeout would pass before the kernel schedules that thread.
+                std::thread::sleep(Duration::from_millis(1));
             }
             sleep(Duration::from_millis(20)).await;
         }
