@@ -1,5 +1,8 @@
 #!/usr/bin/env python3
-"""Prints the rates and CPU times of one `redis-server` beside Valkey with the same flags. Needs valkey-server and redis-benchmark."""
+"""Prints the rates and CPU times of one `redis-server` beside Valkey with the same flags.
+
+It needs valkey-server and redis-benchmark.
+"""
 
 import argparse
 import os
