@@ -36,7 +36,7 @@ def assert_serves_all_keys(client):
 def check_panels(listed):
     """Goal: Prometheus finds both shards, and every panel about shards has data in each."""
     shell("docker compose up -d --wait prometheus")
-    board = json.loads((ROOT / "helm/kvorum/files/dashboards/kvorum-overview.json").read_text())
+    board = json.loads((ROOT / "helm/kvorum/files/dashboards/kvorum-shards.json").read_text())
     panels = {panel["title"]: panel["targets"][0]["expr"] for panel in board["panels"] if panel["type"] != "row"}
     panels = {title: expression for title, expression in panels.items() if "kvorum_shard" in expression}
     keys = {str(shard["id"]): str(shard["keys"]) for shard in listed}
