@@ -377,6 +377,11 @@ impl Members {
         node == self.leader.node || answered.is_some_and(|at| at.elapsed() < PRESENCE_TIMEOUT)
     }
 
+    /// As [`Members::is_present`], but it also holds through a pause of the heartbeats. It is for reports.
+    pub(crate) fn responds(&self, node: u64) -> bool {
+        self.is_present(node) || self.has_answered(node) && self.unanswered_for(node) < PRESENCE_TIMEOUT
+    }
+
     /// Whether a member has nearly all entries, and goes on storing them.
     pub(super) fn has_caught_up(&self, metrics: &RaftMetrics<TypeConfig>, node: u64) -> bool {
         let replicated = metrics.replication.as_ref().and_then(|all| all.get(&node)).cloned().flatten();
@@ -401,9 +406,14 @@ impl Members {
     }
 
     /// The time since a member last answered a heartbeat, counted from the start of this lead at the
-    /// earliest.
+    /// earliest. A leader without a quorum pauses its heartbeats, and a member is not silent while it gets none.
     pub(super) fn unanswered_for(&self, node: u64) -> Duration {
-        self.since_this_leads(self.leader.roster.last_answer(node))
+        let silence = self.since_this_leads(self.leader.roster.last_answer(node));
+        if !self.has_answered(node) {
+            return silence;
+        }
+        let asked_for = self.leader.roster.unanswered_since(node).map_or(Duration::ZERO, |at| at.elapsed());
+        silence.min(asked_for + RECENT_ANSWER)
     }
 
     /// The time since a member last gave a sign of life, counted from the start of this lead at the earliest.

@@ -142,12 +142,12 @@ impl Members {
     /// Why a member does not answer this leader, or takes no entries or no snapshot; `None` if all is well.
     pub(super) fn trouble(&self, id: u64) -> Option<String> {
         let roster = &self.leader.roster;
-        let is_present = self.is_present(id);
+        let responds = self.responds(id);
         let unheard = || roster.trouble(id, Purpose::Heartbeats).unwrap_or_else(|| "timed out".into());
         if self.may_answer(id) {
             return None;
         }
-        if !is_present {
+        if !responds {
             return Some(unheard());
         }
         let lags = {

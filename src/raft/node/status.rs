@@ -168,7 +168,7 @@ impl Node {
             .nodes()
             .filter(|(id, _)| **id != own)
             .map(|(id, _)| (NodeId(*id), last_index.saturating_sub(matched(&metrics, *id).unwrap_or(0))));
-        let reachable = membership.voter_ids().filter(|id| group.members.is_present(*id)).count();
+        let reachable = membership.voter_ids().filter(|id| group.members.responds(*id)).count();
         Some(LeaderFigures { reachable_voters: reachable as u64, lags: lags.collect() })
     }
 }

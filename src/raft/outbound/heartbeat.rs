@@ -74,6 +74,7 @@ impl HeartbeatSender {
         if !backoff.is_ready() || self.roster.are_heartbeats_paused() {
             return Err(CallError::Unsent("heartbeats are paused".into()));
         }
+        self.roster.asked(self.id);
         let response = match self.roster.handle(self.id) {
             Some(handle) => {
                 handle

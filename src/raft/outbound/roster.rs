@@ -32,6 +32,8 @@ struct Inner {
     members: Mutex<BTreeMap<u64, Known>>,
     /// The last report of each member, and when it answered.
     answers: Mutex<BTreeMap<u64, (Instant, Report)>>,
+    /// When each member was sent the first heartbeat after its last answer.
+    unanswered: Mutex<BTreeMap<u64, Instant>>,
     /// Whether each member's disk was full at its last answer to a heartbeat or to a request for its vote.
     disks: Mutex<BTreeMap<u64, (Instant, bool)>>,
     /// For each member the last heartbeat that it accepted from this node as leader.
@@ -127,6 +129,7 @@ impl Roster {
             disks,
             followed,
             acknowledged,
+            unanswered: Mutex::default(),
             snapshots: Mutex::default(),
             quorum_lost: AtomicBool::new(false),
             are_heartbeats_paused: AtomicBool::new(false),
@@ -174,11 +177,22 @@ impl Roster {
         &self.0.guard
     }
 
+    /// Records that a member is sent a heartbeat.
+    pub(super) fn asked(&self, id: u64) {
+        self.0.unanswered.lock().entry(id).or_insert_with(Instant::now);
+    }
+
+    /// When a member was sent the first heartbeat after its last answer, if it has been sent one.
+    pub(crate) fn unanswered_since(&self, id: u64) -> Option<Instant> {
+        self.0.unanswered.lock().get(&id).copied()
+    }
+
     /// Records a member's answer to a heartbeat.
     pub(super) fn answered(&self, id: u64, report: Report) {
         self.0.guard.answered(id, report.boot.into());
         self.note_disk(id, report.out_of_disk);
         self.0.answers.lock().insert(id, (Instant::now(), report));
+        self.0.unanswered.lock().remove(&id);
     }
 
     /// Records whether a member's disk is full.
@@ -340,6 +354,7 @@ impl Roster {
         let mut members = self.0.members.lock();
         members.retain(|id, _| membership.get_node(id).is_some());
         self.0.answers.lock().retain(|id, _| membership.get_node(id).is_some());
+        self.0.unanswered.lock().retain(|id, _| membership.get_node(id).is_some());
         self.0.disks.lock().retain(|id, _| membership.get_node(id).is_some());
         self.0.followed.lock().retain(|id, _| membership.get_node(id).is_some());
         self.0.backoff.lock().retain(|(id, _), _| membership.get_node(id).is_some());

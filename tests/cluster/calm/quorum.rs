@@ -1,10 +1,10 @@
 //! A cluster that has lost its majority.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use super::figures::State;
+use super::figures::{State, pause};
 use super::group::Group;
-use super::truth::Says;
+use super::truth::{Says, state_of};
 use crate::harness::cluster::Cluster;
 
 /// A node says so late that nobody leads it: readiness outlives an election.
@@ -38,5 +38,33 @@ fn the_last_of_three_members_is_calm_and_says_that_nobody_leads() {
         group.is_well();
         group.is_mended(away[0], &mark, 4);
     }
+    group.finish();
+}
+
+/// Goal: a leader without a quorum pauses its heartbeats, and does not take that for the silence of a member.
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
+fn a_leader_without_a_quorum_blames_only_the_members_that_are_gone() {
+    // Two pauses, with the heartbeats between them.
+    const WATCHED: Duration = Duration::from_secs(12);
+    const LEARNER: usize = 3;
+    let mut group = Group::at(Cluster::of(4, 3).with_default_timeouts());
+    group.start_all(0..3);
+    group.set(LEARNER, "cluster.role", "learner");
+    group.start_all([LEARNER]);
+    group.wait_until_quiet();
+    let (leader, followers) = group.roles();
+    let mark = group.mark();
+    group.kill(followers[0]);
+    group.freeze(followers[1]);
+    let state = |n| state_of(&group.member(leader).cluster().expect("a status"), group.id(n));
+    let begun = Instant::now();
+    while begun.elapsed() < WATCHED {
+        assert_eq!(state(LEARNER), "ok", "after {:?}", begun.elapsed());
+        pause(Duration::from_millis(50));
+    }
+    assert_eq!([state(followers[0]), state(followers[1])], ["silent", "silent"]);
+    // One for each that went, and one that nobody leads.
+    group.check_lines(&mark, 3, "without a quorum");
     group.finish();
 }
