@@ -45,10 +45,13 @@ fn the_last_of_three_members_is_calm_and_says_that_nobody_leads() {
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
 fn a_leader_without_a_quorum_blames_only_the_members_that_are_gone() {
-    // Two pauses, with the heartbeats between them.
+    // With these timeouts, a pause is longer than the two seconds after which a member counts as silent.
+    const LONG_TIMEOUTS: [(&str, &str); 2] =
+        [("raft.election_min_ms", "1000"), ("raft.election_max_ms", "2000")];
+    // The first pause, and the heartbeats after it.
     const WATCHED: Duration = Duration::from_secs(12);
     const LEARNER: usize = 3;
-    let mut group = Group::at(Cluster::of(4, 3).with_default_timeouts());
+    let mut group = Group::at(Cluster::of(4, 3).with_default_timeouts().with_all(&LONG_TIMEOUTS));
     group.start_all(0..3);
     group.set(LEARNER, "cluster.role", "learner");
     group.start_all([LEARNER]);
