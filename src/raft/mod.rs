@@ -55,7 +55,7 @@ pub(crate) use datadir::{
     Created, Moment, Past, PastError, Rebuilt, Seed, StoppedNode, check_identity, find_backup,
     is_first_start, original_cluster, recover_shard, restore_shard,
 };
-pub use datadir::{Restored, check_files, recover, restore};
+pub use datadir::{Restored, check_files, recover, replay_log, restore};
 pub use error::{AdminError, ClusterError, Failure, ReadError, WriteError};
 pub use node::{Backup, Consistency, Node, Read};
 pub use options::{Cooperative, Lifetimes, Options, Pause, Restore, YieldPolicy};

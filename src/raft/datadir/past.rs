@@ -238,6 +238,29 @@ impl Past {
     }
 }
 
+/// Replays the whole log of a stopped node from its oldest state, for tests. `visit` gets the index of each entry, the
+/// store after it, and whether it is a round that did not apply.
+///
+/// # Errors
+/// The directory has no node, or its files cannot be read.
+pub fn replay_log(
+    disk: Arc<dyn Disk>,
+    data_dir: &Path,
+    visit: &mut dyn FnMut(u64, &Store, bool),
+) -> Result<(), Box<dyn std::error::Error>> {
+    let past = Past::open(disk, data_dir, Some(Moment::BeforeIndex(0)))?;
+    let start = match past.start(Moment::BeforeIndex(0)) {
+        Err(PastError::TooEarly(Some((oldest, _)))) => past.start(Moment::BeforeIndex(oldest + 1))?,
+        start => start?,
+    };
+    let mut replay = past.load(start, &|| u64::MAX)?;
+    for index in replay.next_index()..past.log.state(GROUP.0).last.map_or(0, |id| id.index + 1) {
+        replay.push(past.log.read(GROUP.0, index..index + 1, LOG_READ_BYTES)?, &past.directory.wal())?;
+        visit(index, &replay.store, replay.skipped_round == Some(index));
+    }
+    Ok(())
+}
+
 fn reserve(bytes: u64, spare_bytes: &dyn Fn() -> u64) -> Result<(), PastError> {
     if spare_bytes() > bytes { Ok(()) } else { Err(PastError::NoMemory) }
 }

@@ -37,6 +37,8 @@ pub(super) struct Replay {
     /// The time of the last write of a client, or of the snapshot if the log has none.
     pub(super) written_at: Timestamp,
     pub(super) last_segment: Option<PathBuf>,
+    /// The index of the last round that was evaluated on another state, and so did not apply.
+    pub(super) skipped_round: Option<u64>,
     effects: Effects,
     staged: Staged,
 }
@@ -225,11 +227,13 @@ impl Replay {
     }
 
     fn apply_entry(&mut self, index: u64, entry: &LogEntry, round: Option<&Round>) {
-        let Replay { store, effects, cleared, .. } = self;
+        let Replay { store, effects, cleared, skipped_round, .. } = self;
         effects.begin(index, false);
         match round {
             Some(round) => {
-                _ = store.apply_round((entry.at, &entry.touches), round, Prebuilt::default(), effects)
+                if !store.apply_round((entry.at, &entry.touches), round, Prebuilt::default(), effects) {
+                    *skipped_round = Some(index);
+                }
             }
             None => store.open_entry(entry.at, &entry.touches, effects),
         }
