@@ -32,7 +32,7 @@ pub(crate) fn check(loaded: &Loaded) -> Result<(), Rejection> {
     let disk: Arc<dyn Disk> = Arc::new(Real);
     raft::check_files(&disk, &config.peer, None)?;
     if let Some(restore) = &config.restore_from {
-        check_restore(&restore.file, config.restore_shard.map(ShardId))?;
+        check_restore(restore, config.restore_shard.map(ShardId))?;
     }
     if let Some(schedule) = &extras.backup {
         let is_first_shard = config.restore_shard.map(ShardId).is_none_or(|shard| shard == ShardId::FIRST);
@@ -62,9 +62,9 @@ pub(crate) fn check(loaded: &Loaded) -> Result<(), Rejection> {
     check_listeners(config)
 }
 
-fn check_restore(from: &Path, shard: Option<ShardId>) -> Result<(), Rejection> {
-    let found =
-        raft::find_backup(&Real, from, shard).map_err(|error| ("cluster.restore_from", error.to_string()))?;
+fn check_restore(restore: &raft::Restore, shard: Option<ShardId>) -> Result<(), Rejection> {
+    let found = raft::find_backup(&Real, restore, shard)
+        .map_err(|error| ("cluster.restore_from", error.to_string()))?;
     let Some(file) = found else { return Ok(()) };
     let unusable = |error: snapshot::Error| ("cluster.restore_from", error.to_string());
     snapshot::verify_backup(&Real, &file).map_err(unusable)?;

@@ -1,6 +1,5 @@
 //! Opens the node. A start of `redis-server` may begin with the data of Redis.
 
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,13 +11,12 @@ use super::first_admin::FirstAdmin;
 use super::redis::{Process, TemporaryDir};
 use super::setup::Setup;
 use crate::boxed::{boxed, spawn_blocking};
-use crate::bucket::Location;
 use crate::clock::SystemClock;
 use crate::config::{RedisServer, place_sizing};
 use crate::directory::FIRST_NODE;
 use crate::disk::Real;
 use crate::model::Level;
-use crate::raft::{self, Node, OpenError, Options, Restore};
+use crate::raft::{self, Motive, Node, OpenError, Options, Restore};
 use crate::redis_files::{Folder, Role, Start};
 
 /// How long `redis-server` waits for a directory that is locked. The server before it may still be stopping.
@@ -108,14 +106,14 @@ fn start(setup @ Setup { config, extras, .. }: &Setup, server: &RedisServer) -> 
         Some(own) if peer.seeds.contains(&own) => Role::Seed,
         Some(_) => Role::Joiner,
     };
-    let restore_from = config.restore_from.as_ref().map(|restore| restore.file.clone());
     Start {
         folder: Folder::new(Arc::new(Real), server, &config.data_dir),
         role,
         choice: server.start_from,
         is_first: is_first_start(setup),
         has_login: server.needs_login() || config.service.accounts.required,
-        restore_from: restore_from.filter(|from| !is_automatic_restore(setup, from)),
+        // A restore from the cluster's own backups is permanent and guards against a lost volume, so the files take precedence.
+        has_backup: config.restore_from.as_ref().is_some_and(|restore| restore.motive == Motive::Request),
         // A lower level lacks some of the commands that load the files.
         level: config.max_level.max(Level::CEILING),
         registry: extras.raft.registry.clone(),
@@ -157,11 +155,4 @@ async fn open_node(setup: &Setup, seed: Option<Restore>) -> Result<Node, OpenErr
 pub(super) fn is_first_start(setup: &Setup) -> bool {
     // The node reports a directory that cannot be read.
     raft::is_first_start(Arc::new(Real), &setup.config.data_dir).unwrap_or(true)
-}
-
-/// Whether the node would restore from the place of its own backups. That setting is permanent and guards against a lost
-/// volume, so the files of Redis take precedence.
-fn is_automatic_restore(setup: &Setup, from: &Path) -> bool {
-    let Ok(Some(source)) = Location::of_path(from) else { return false };
-    setup.extras.backup.as_ref().is_some_and(|schedule| schedule.location == source)
 }

@@ -8,7 +8,7 @@ use super::location::{Location, is_file_name};
 use super::name::Name;
 
 /// Resolves a prefix to its newest backup, and returns any other path as it is. `None` only for a prefix that shows no
-/// sign of a backup, because a new cluster then starts empty.
+/// sign of a backup, because a new cluster may then start empty.
 pub(crate) fn locate(path: &Path) -> io::Result<Option<PathBuf>> {
     let location = Location::of_path(path).map_err(io::Error::other)?;
     let Some(location) = location.filter(|location| !location.is_file()) else {

@@ -122,7 +122,7 @@ impl Config {
             max_level: max_level_of(raw.cluster.max_level)?,
             state_hash_every: raw.cluster.state_hash_every,
             restore_shard: restore_shard_of(&raw.cluster.restore_shard)?,
-            restore_from: restore_from_of(raw.cluster)?,
+            restore_from: restore_from_of(raw.cluster, &raw.backup.url)?,
             wal: wal_of(&raw.wal)?,
             wal_keep_bytes: raw.wal.keep_bytes.0,
             snapshot: raft::SnapshotConfig {
@@ -424,12 +424,14 @@ fn max_level_of(level: u64) -> Result<Level, Invalid> {
     }
 }
 
-fn restore_from_of(raw: super::raw::Cluster) -> Result<Option<raft::Restore>, Invalid> {
+fn restore_from_of(raw: super::raw::Cluster, backup_url: &str) -> Result<Option<raft::Restore>, Invalid> {
     let lifetimes = raft::Lifetimes::named(&raw.restore_ttl)
         .ok_or_else(|| invalid("cluster.restore_ttl", "expected deadline or remaining"))?;
     let file = PathBuf::from(raw.restore_from);
-    Location::of_path(&file).map_err(|reason| invalid("cluster.restore_from", reason))?;
-    Ok((!file.as_os_str().is_empty()).then_some(raft::Restore { file, lifetimes }))
+    let source = Location::of_path(&file).map_err(|reason| invalid("cluster.restore_from", reason))?;
+    let is_own = Location::parse(backup_url).is_ok_and(|own| source == Some(own));
+    let motive = if is_own { raft::Motive::OwnBackups } else { raft::Motive::Request };
+    Ok((!file.as_os_str().is_empty()).then_some(raft::Restore { file, lifetimes, motive }))
 }
 
 fn restore_shard_of(text: &str) -> Result<Option<u8>, Invalid> {

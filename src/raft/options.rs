@@ -138,6 +138,17 @@ pub struct Restore {
     pub file: PathBuf,
     /// When its keys expire.
     pub lifetimes: Lifetimes,
+    /// Why it is restored.
+    pub motive: Motive,
+}
+
+/// The reason for a restore.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Motive {
+    /// An operator has named the backup, so it must exist.
+    Request,
+    /// It is the newest at the cluster's own `backup.url`, which has none before the first start.
+    OwnBackups,
 }
 
 /// A pause of apply.

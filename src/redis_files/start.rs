@@ -20,7 +20,7 @@ use crate::commands::offline::Offline;
 use crate::config::StartFrom;
 use crate::directory::REDIS_RECORD;
 use crate::model::{ClockOffset, Level, RegistryChange, SettingsChange, Timestamp};
-use crate::raft::{Node, OpenError, Restore, Seed, StoppedNode, find_backup};
+use crate::raft::{Node, OpenError, Restore, Seed, StoppedNode};
 use crate::service::RedisFile;
 use crate::snapshot::{DataVersion, LiveContents};
 use crate::store::Store;
@@ -41,8 +41,8 @@ pub(crate) struct Start {
     pub(crate) is_first: bool,
     /// Whether the configuration supplies a login.
     pub(crate) has_login: bool,
-    /// A backup that a new store takes in place of the files.
-    pub(crate) restore_from: Option<PathBuf>,
+    /// Whether the configuration names a backup that a new store takes in place of the files.
+    pub(crate) has_backup: bool,
     /// The level and the settings of a new store.
     pub(crate) level: Level,
     pub(crate) registry: Vec<RegistryChange>,
@@ -184,10 +184,7 @@ impl Start {
         if !node.is_empty()? {
             return Ok(Stored::Unread);
         }
-        Ok(match self.restore_from.as_ref().filter(|_| !self.folder.existing().is_empty()) {
-            Some(from) if find_backup(&*self.folder.disk, from, None)?.is_some() => Stored::Backup,
-            _ => Stored::New,
-        })
+        Ok(if self.has_backup { Stored::Backup } else { Stored::New })
     }
 
     fn read_store(&self, node: &mut StoppedNode) -> Result<Option<ReadStore>, OpenError> {

@@ -65,7 +65,7 @@ async fn start(disk: &Faulty, choice: Option<StartFrom>) -> Result<(Node, Arc<Sa
         choice,
         is_first: false,
         has_login: false,
-        restore_from: None,
+        has_backup: false,
         level: Level::LATEST,
         registry: Vec::new(),
         is_cluster_mode: false,

@@ -231,3 +231,24 @@ fn the_new_backup_is_kept() {
     assert!(saved.status.success(), "{saved:?}");
     assert_eq!(fs::read_dir(&backups).unwrap().count(), 2);
 }
+
+/// Goal: a typo in the prefix ends the start. Only the cluster's own prefix, and a further shard, may have no backup yet.
+#[test]
+fn a_prefix_without_a_backup_ends_the_start() {
+    let prefixes = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let [url, other] = prefixes.each_ref().map(|prefix| format!("file://{}", prefix.path().display()));
+    let places = Cluster::of(1, 1).with("cluster.restore_from", &url);
+    for further in [("backup.url", ""), ("backup.url", &other), ("cluster.restore_shard", "0")] {
+        let ended = places.try_begin(0, &[further]).join().unwrap().map(drop).expect_err("it starts empty");
+        assert!(
+            ended.status == Some(74) && ended.said.contains("Correct `cluster.restore_from`"),
+            "{ended:?}"
+        );
+        assert!(!places.path(0).join("node.json").exists());
+    }
+    for further in [("cluster.restore_shard", "1"), ("backup.url", &format!("{url}/"))] {
+        let places = Cluster::of(1, 1).with("cluster.restore_from", &url);
+        let mut node = places.try_begin(0, &[further]).join().unwrap().expect("it starts");
+        assert!(node.said().contains("the cluster starts empty"), "{further:?}");
+    }
+}

@@ -205,7 +205,7 @@ pub(crate) fn restore(restore: &Restore) -> Result<Exit, Failure> {
     input::expect_regular(&file)?;
     reject_rdb(&file)?;
     let config = loaded(&home.settings())?.config;
-    let what = raft::Restore { file, lifetimes: (*ttl).into() };
+    let what = raft::Restore { file, lifetimes: (*ttl).into(), motive: raft::Motive::Request };
     let what = (&what, shard.map(ShardId));
     let mut progress = Progress::new("restore");
     let restored = raft::restore_shard(

@@ -21,7 +21,7 @@ use crate::clock::Clock;
 use crate::directory::{ADMIN_SOCKET, Directory, RECOVERY, REDIS_RECORD};
 use crate::disk::Disk;
 use crate::member::hex;
-use crate::raft::{Lifetimes, OpenError, Restore};
+use crate::raft::{Lifetimes, Motive, OpenError, Restore};
 use crate::snapshot::{self, Folder};
 use crate::wal::{self, Identity};
 
@@ -68,7 +68,7 @@ pub(crate) fn recover_shard(
         }
     };
     directory.set_aside(&aside, &KEPT_IN_PLACE)?;
-    let what = Restore { file, lifetimes: Lifetimes::Deadline };
+    let what = Restore { file, lifetimes: Lifetimes::Deadline, motive: Motive::Request };
     let source = Source { what: &what, shard: None, admin: None };
     let restored = create(&directory, (wal, clock), source, &BTreeMap::new(), progress)?;
     let recovery = directory.root().join(RECOVERY);

@@ -16,6 +16,7 @@
 //! and its first vote is not below the terms of the backup.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, mpsc};
 
@@ -31,7 +32,7 @@ use crate::model::{Level, ShardId};
 use crate::raft::log::GroupLog;
 use crate::raft::types::GROUP;
 use crate::raft::types::encode_membership;
-use crate::raft::{Lifetimes, OpenError, Restore};
+use crate::raft::{Lifetimes, Motive, OpenError, Restore};
 use crate::snapshot::{self, AdminPassword, Change, Deadlines, Folder, Rewrite};
 use crate::system::random_id;
 use crate::wal::{self, Durability, Identity, LogId, Vote, Wal};
@@ -41,6 +42,9 @@ pub(super) const REVISION_STEP: u64 = 1 << 32;
 
 /// Names that may exist in an empty directory. The restore checks the content of log and snapshots.
 const IGNORED_IN_EMPTY: [&str; 6] = ["lock", "lost+found", "join.json", "wal", "snapshots", ADMIN_SOCKET];
+
+const NO_BACKUP: &str =
+    "there is no backup to restore. Correct `cluster.restore_from`, or clear it to start empty";
 
 /// A cluster that was created from a backup.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -109,7 +113,7 @@ impl Beginning {
     /// Blocks.
     pub(crate) fn resolve(mut self, directory: &Directory) -> Result<Option<(Beginning, Level)>, OpenError> {
         let disk = directory.disk().as_ref();
-        let Some(file) = find_backup(disk, &self.what.file, self.shard)? else {
+        let Some(file) = find_backup(disk, &self.what, self.shard)? else {
             let shard = self.shard.map(|shard| shard.0);
             tracing::info!(url = %self.what.file.display(), shard, "there is no backup to restore: the cluster starts empty");
             return Ok(None);
@@ -144,16 +148,20 @@ impl Beginning {
     }
 }
 
-/// The file that `cluster.restore_from` stands for. All shards of a deployment share a URL, so `None` is also the result
-/// for a further shard that is younger than the backup there.
+/// The file that `cluster.restore_from` stands for. `None` if the cluster may start empty: its own prefix has no backup yet,
+/// or it is a further shard. All shards of a deployment share a URL, and such a shard may be younger than the backups there.
 pub(crate) fn find_backup(
     disk: &dyn Disk,
-    from: &Path,
+    what: &Restore,
     shard: Option<ShardId>,
 ) -> Result<Option<PathBuf>, OpenError> {
+    let from = &what.file;
     let file = bucket::locate(from).map_err(|error| OpenError::io(from, error))?;
     match (&file, shard.filter(|shard| *shard != ShardId::FIRST && Location::is_url(from))) {
         (Some(file), Some(shard)) if !snapshot::has_shard(disk, file, shard)? => Ok(None),
+        (None, None) if what.motive != Motive::OwnBackups => {
+            Err(OpenError::io(from, io::Error::other(NO_BACKUP)))
+        }
         _ => Ok(file),
     }
 }

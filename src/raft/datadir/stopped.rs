@@ -19,7 +19,7 @@ use crate::directory::{Directory, REDIS_RECORD};
 use crate::disk::{Disk, Lock};
 use crate::member::hex;
 use crate::model::Timestamp;
-use crate::raft::{Lifetimes, OpenError, Restore};
+use crate::raft::{Lifetimes, Motive, OpenError, Restore};
 use crate::snapshot::{DataVersion, Folder};
 use crate::store::Store;
 use crate::system::random_id;
@@ -137,7 +137,10 @@ impl StoppedNode {
             directory.set_aside(&aside, &[&KEPT_IN_PLACE[..], &[SEED_FOLDER, REDIS_RECORD]].concat())?;
             tracing::warn!(to = %directory.root().join(aside).display(), "moved the earlier store aside");
         }
-        Ok(Seed { restore: Restore { file, lifetimes: Lifetimes::Deadline }, version })
+        Ok(Seed {
+            restore: Restore { file, lifetimes: Lifetimes::Deadline, motive: Motive::Request },
+            version,
+        })
     }
 
     fn identity(&self) -> Result<wal::Identity, OpenError> {

@@ -87,7 +87,7 @@ fn the_check_finds_each_missing_permission() {
     denied("cannot upload", Request::is_part);
     assert_eq!(bucket.names(), ["other"]);
     denied("cannot delete check-", |request| request.target.contains("?delete"));
-    assert!(bucket.check("cluster.restore_from", directory.path()).status.success());
+    fails(&bucket.check("cluster.restore_from", directory.path()), 78, "there is no backup to restore");
 }
 
 /// Goal: the check changes nothing in a used prefix. It passes for its owner, for a restored cluster and for a mere reader.

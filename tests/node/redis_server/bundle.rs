@@ -104,3 +104,12 @@ fn the_files_of_redis_win_over_an_automatic_restore() {
         server.start(&[]).check(&[("GET source", source)]);
     }
 }
+
+#[test]
+fn the_files_of_redis_do_not_stand_in_for_a_missing_backup() {
+    let bucket = tempfile::tempdir().unwrap();
+    let mut server = Server::new();
+    write_commands(&server, &["SET source redis"]);
+    server.set("KVORUM_CLUSTER__RESTORE_FROM", format!("file://{}", bucket.path().display()));
+    server.exits(&[], 74, "there is no backup to restore");
+}

@@ -12,8 +12,8 @@ use kvorum::model::{
 };
 use kvorum::raft::snapshot::{Folder, Loaded};
 use kvorum::raft::{
-    Backup, Config, Consistency, Lifetimes, Node, OpenError, Options, Read, ReadError, Restore, Restored,
-    restore,
+    Backup, Config, Consistency, Lifetimes, Motive, Node, OpenError, Options, Read, ReadError, Restore,
+    Restored, restore,
 };
 use kvorum::wal;
 use tokio::time::{Instant, sleep};
@@ -139,7 +139,7 @@ pub(crate) fn disk_with(backup: &[u8]) -> Faulty {
 }
 
 pub(crate) fn what(lifetimes: Lifetimes) -> Restore {
-    Restore { file: PathBuf::from(FILE), lifetimes }
+    Restore { file: PathBuf::from(FILE), lifetimes, motive: Motive::Request }
 }
 
 /// Restores the backup on a disk into the data directory on it.
