@@ -12,7 +12,7 @@ use tokio::task::{block_in_place, yield_now};
 use super::{Config, PeerConfig, SnapshotConfig};
 use crate::clock::Clock;
 use crate::disk::Disk;
-use crate::model::{Level, Policy, RegistryChange, Settings};
+use crate::model::{Level, Policy, RegistryChange, Settings, Timestamp};
 use crate::sizing::{Configured, MAX_FEED_BYTES, MAX_KEEP_BYTES, Sizing};
 use crate::snapshot::AdminPassword;
 use crate::wal;
@@ -149,6 +149,11 @@ pub enum Motive {
     Request,
     /// It is the newest at the cluster's own `backup.url`, which has none before the first start.
     OwnBackups,
+    /// The node has written it from the files of Redis.
+    RedisFiles {
+        /// The time that counts as that of the restore, so that the node knows its first revision in advance.
+        at: Timestamp,
+    },
 }
 
 /// A pause of apply.

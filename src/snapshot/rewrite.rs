@@ -68,8 +68,8 @@ pub enum Deadlines {
 pub struct Change {
     /// Seed for the hash of the store's index.
     pub hash_seed: u128,
-    /// Number to add to the revision and to every version.
-    pub revisions: u64,
+    /// The time of the restore, to which the revision rises.
+    pub at: Timestamp,
     /// The change of the deadlines.
     pub deadlines: Deadlines,
 }
@@ -186,11 +186,16 @@ impl Rewrite {
             None => archive.sections.iter().zip(archive.states()?).collect(),
         };
         let Header { meta, .. } = archive.reader(chosen[0].0)?.header().clone();
+        let mut highest = 0;
+        for (section, _) in &chosen {
+            highest = archive.reader(section)?.header().globals.revision.max(highest);
+        }
+        let revisions = Version(highest).restore_step(change.at);
         let (mut sources, mut all) = (Vec::new(), Vec::new());
         for (section, state) in chosen {
             let reader = archive.reader(section)?;
             let old = reader.header().globals;
-            let Some(revision) = old.revision.checked_add(change.revisions) else {
+            let Some(revision) = old.revision.checked_add(revisions) else {
                 return Err(reader.corrupt(0, "its revision is out of bounds"));
             };
             let shift_ms = match change.deadlines {
@@ -219,7 +224,7 @@ impl Rewrite {
             bytes: sources.iter().map(Source::bytes).sum(),
             last_log: meta.last_log,
             globals,
-            revisions: change.revisions,
+            revisions,
             shard: sources[0].state.clone().filter(|_| numbering.is_none()).and_then(detached),
             sources,
             numbering,

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use crate::harness::cluster::{Cluster, cluster, leader_of, serves, settled};
 use crate::harness::{Node, eventually, program};
 
-/// A restore adds this number to every version.
+/// A restore adds at least this number to every version.
 const REVISIONS: u64 = 1 << 32;
 
 /// A backup of 100 keys.

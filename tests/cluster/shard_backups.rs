@@ -104,12 +104,16 @@ fn version(response: &Response) -> u64 {
     version.unwrap_or_else(|| panic!("{}: {}", response.status, body(response)))
 }
 
+fn now_us() -> u64 {
+    std::time::UNIX_EPOCH.elapsed().expect("the clock is set").as_micros() as u64
+}
+
 /// Checks the strings of [`fill`] after one restore.
 #[track_caller]
 fn has_restored(node: &Node, versions: &[u64], bytes: usize) {
     for (n, before) in versions.iter().enumerate() {
         let read = node.get(&format!("/v1/kv/k{n}"));
-        assert_eq!(version(&read), before + STEP, "k{n}");
+        assert!((before + STEP..=now_us()).contains(&version(&read)), "k{n}: {}", version(&read));
         assert!(read.body == value(n, bytes), "k{n}");
     }
 }
@@ -160,12 +164,15 @@ fn all_shards_restore_into_one_cluster() {
     assert_eq!((&saved["keys"], column(&saved, "shard")), (&json!(KEYS + 56), vec![0, 1]), "{saved}");
     assert_eq!(column(&saved, "slots").iter().sum::<u64>(), 16_384);
     assert_eq!(saved["bytes"], fs::metadata(&file).expect("a file").len());
+    let started_us = now_us();
     drop((first, second, plain));
 
     let places = places();
     let restored: Value =
         serde_json::from_str(&stdout(&restore(&file, &places.path(0), &["--json"]))).expect("JSON");
-    assert_eq!(restored["revision"], column(&saved, "revision").iter().max().expect("shards") + STEP);
+    let revision = restored["revision"].as_u64().expect("a revision");
+    assert!((started_us..=now_us()).contains(&revision), "{restored}");
+    let step = revision - column(&saved, "revision").iter().max().expect("shards");
     assert!(restored["detached_shard"].is_null(), "{restored}");
     let mut merged = Shard::start_in(places);
     let mut link = Link::to_node(&mut merged.node);
@@ -192,7 +199,7 @@ fn all_shards_restore_into_one_cluster() {
     assert_eq!((&settings["max_keys"], &settings["max_bytes"]), (&json!(260), &json!(16 << 20)));
     for (n, before) in versions.iter().enumerate() {
         let read = get(&format!("/v1/kv/k{n}"));
-        assert!(version(&read) == before + STEP && read.body == value(n, BYTES), "k{n}");
+        assert!(version(&read) == before + step && read.body == value(n, BYTES), "k{n}");
     }
 }
 
@@ -332,6 +339,7 @@ fn a_restored_shard_serves_only_its_present_slots() {
     for (n, read) in older {
         assert_eq!(read, value(n, 100), "k{n}");
         assert!(versions[n] > highest + STEP, "k{n}: {} after {highest}", versions[n]);
+        assert!(versions[n] < now_us() + 1_000_000, "k{n}: the next restore could not pass {}", versions[n]);
     }
 }
 

@@ -9,8 +9,8 @@
 //! directory has no node: [`restore`] then starts again from the beginning, and so does a node that begins
 //! with a backup. Any other start refuses the directory. From `node.json` on it is an ordinary directory.
 //!
-//! The new cluster has its own id. Its revision and all versions are those of the backup plus 2^32. So no
-//! ETag, no fencing token and no member of the old cluster is valid in the new one. The new cluster has one
+//! The new cluster has its own id. Its revision and all versions rise by [`Version::restore_step`]. So no
+//! ETag, no fencing token and no member of an earlier cluster is valid in the new one. The new cluster has one
 //! voter, or all founders if several nodes create it. Only the creator has the content then, and sends the
 //! others a snapshot once a quorum has elected it. The log continues at the index of the backup. It is empty,
 //! and its first vote is not below the terms of the backup.
@@ -28,7 +28,7 @@ use crate::clock::Clock;
 use crate::directory::{ADMIN_SOCKET, Directory};
 use crate::disk::Disk;
 use crate::member::Member;
-use crate::model::{Level, ShardId};
+use crate::model::{Level, ShardId, Version};
 use crate::raft::log::GroupLog;
 use crate::raft::types::GROUP;
 use crate::raft::types::encode_membership;
@@ -36,9 +36,6 @@ use crate::raft::{Lifetimes, Motive, OpenError, Restore};
 use crate::snapshot::{self, AdminPassword, Change, Deadlines, Folder, Rewrite};
 use crate::system::random_id;
 use crate::wal::{self, Durability, Identity, LogId, Vote, Wal};
-
-/// A restore adds this number to the revision and to every version.
-pub(super) const REVISION_STEP: u64 = 1 << 32;
 
 /// Names that may exist in an empty directory. The restore checks the content of log and snapshots.
 const IGNORED_IN_EMPTY: [&str; 6] = ["lock", "lost+found", "join.json", "wal", "snapshots", ADMIN_SOCKET];
@@ -175,7 +172,7 @@ pub(crate) fn original_cluster(disk: &Arc<dyn Disk>, data_dir: &Path) -> Option<
     let Some(newest) = snapshots.first() else { return Some(cluster) };
     let revision = snapshot::verify(&**disk, &newest.path).ok()?.globals.revision;
     let is_first = snapshot::has_shard(&**disk, &newest.path, ShardId::FIRST).ok()?;
-    (revision < REVISION_STEP && is_first).then_some(cluster)
+    (revision < Version::FALLBACK_STEP && is_first).then_some(cluster)
 }
 
 fn expect_empty(directory: &Directory) -> Result<(), OpenError> {
@@ -217,7 +214,8 @@ pub(super) fn create(
         Lifetimes::Deadline => Deadlines::Kept,
         Lifetimes::Remaining => Deadlines::From(clock.wall()),
     };
-    let change = Change { hash_seed: random_id(), revisions: REVISION_STEP, deadlines };
+    let at = if let Motive::RedisFiles { at, .. } = what.motive { at } else { clock.wall() };
+    let change = Change { hash_seed: random_id(), at, deadlines };
     let disk = directory.disk();
     let mut rewrite = Rewrite::survey_shard(&**disk, &what.file, shard, change, admin, &mut |done, of| {
         progress(done, 2 * of)

@@ -12,13 +12,12 @@ use std::path::Path;
 use std::sync::Arc;
 
 use super::replay::Replay;
-use super::restore::REVISION_STEP;
 use super::time_note::noted;
 use crate::directory::KEPT_IN_PLACE;
 use crate::directory::{Directory, REDIS_RECORD};
 use crate::disk::{Disk, Lock};
 use crate::member::hex;
-use crate::model::Timestamp;
+use crate::model::{Timestamp, Version};
 use crate::raft::{Lifetimes, Motive, OpenError, Restore};
 use crate::snapshot::{DataVersion, Folder};
 use crate::store::Store;
@@ -125,10 +124,10 @@ impl StoppedNode {
     }
 
     /// Prepares a new node with `store`. The files of an earlier node move aside.
-    pub(crate) fn write_seed(&self, store: Store) -> Result<Seed, OpenError> {
+    pub(crate) fn write_seed(&self, store: Store, at: Timestamp) -> Result<Seed, OpenError> {
         let directory = &self.directory;
         let mut version = DataVersion::of(&store);
-        version.revision += REVISION_STEP;
+        version.revision += Version(version.revision).restore_step(at);
         Seed::remove(directory.disk().as_ref(), directory.root())?;
         let folder = Folder::open(Arc::clone(directory.disk()), &directory.root().join(SEED_FOLDER))?;
         let file = Replay::of_store(store).save(directory, 1, &folder)?;
@@ -138,7 +137,7 @@ impl StoppedNode {
             tracing::warn!(to = %directory.root().join(aside).display(), "moved the earlier store aside");
         }
         Ok(Seed {
-            restore: Restore { file, lifetimes: Lifetimes::Deadline, motive: Motive::Request },
+            restore: Restore { file, lifetimes: Lifetimes::Deadline, motive: Motive::RedisFiles { at } },
             version,
         })
     }

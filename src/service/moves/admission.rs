@@ -9,7 +9,7 @@ use super::catalog::{DETAILS, Moves, addresses, check_rules_at_rest, conflict, s
 use crate::boxed::join_all;
 use crate::model::{
     Catalog, Feature, Level, Operation, Outcome, Phase, RegistryChange, Rule, Shard, ShardId, ShardState,
-    SlotSet,
+    SlotSet, Version,
 };
 use crate::raft::message::StatusReply;
 use crate::raft::{CallError, Rejection};
@@ -20,9 +20,8 @@ const ADMISSION_TIMEOUT: Duration = Duration::from_secs(20);
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(25);
 
-/// A readmitted shard starts this far above the highest revision, and its catalog this far above the highest epoch.
-/// Shards that cannot be reached may be ahead of the others.
-const READMISSION_STEP: u64 = 1 << 32;
+/// The catalog of a readmitted shard starts this far above the highest epoch. Shards that cannot be reached may be ahead of
+/// the others.
 const EPOCH_STEP: u64 = 1 << 20;
 
 /// The result of adding a shard.
@@ -211,7 +210,8 @@ impl Moves {
     ) -> Result<(), Error> {
         let (id, cluster) = (theirs.id, u128::from(status.cluster));
         self.shards.learn(&theirs.catalog, theirs.is_move_done(), false);
-        let revision = self.survey(id, cluster, is_forced).await?.max(status.revision) + READMISSION_STEP;
+        let highest = self.survey(id, cluster, is_forced).await?.max(status.revision);
+        let revision = highest + Version(highest).restore_step(self.node.now());
         let map = self.shards.known().ok_or(Error::Internal)?;
         if map.stored.shard(id).is_none() {
             return conflict(format!(

@@ -2,9 +2,10 @@
 
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
 use kvorum::disk::{Disk, Faulty};
-use kvorum::model::{Command, Condition, Outcome, Version};
+use kvorum::model::{Command, Condition, Outcome, Timestamp, Version};
 use kvorum::raft::{Lifetimes, Node, OpenError};
 
 use super::support::*;
@@ -26,7 +27,7 @@ pub(crate) async fn backup() -> (Vec<u8>, u128) {
 }
 
 /// Goal: a restored store equals the store of the backup, except for the fields that make it another cluster:
-/// its id, its hash seed, its counters, and a revision and versions that are 2^32 larger.
+/// its id, its hash seed, its counters, and a revision that is the time, with versions that have risen as much.
 #[test]
 fn a_restored_store_is_that_of_the_backup() {
     runtime().block_on(async {
@@ -39,10 +40,11 @@ fn a_restored_store_is_that_of_the_backup() {
         assert_eq!(new.meta.last_log, old.meta.last_log);
         assert_eq!(restored.index, old.meta.last_log.index);
         let ((was, entries), (is, new_entries)) = (contents(&old.store), contents(&new.store));
+        let step = RESTORED_REVISION - was.revision;
         let moved =
-            entries.into_iter().map(|entry| Entry { version: Version(entry.version.0 + REVISIONS), ..entry });
+            entries.into_iter().map(|entry| Entry { version: Version(entry.version.0 + step), ..entry });
         assert!(moved.eq(new_entries), "the entries differ");
-        assert_eq!((is.revision, is.keys, is.now), (was.revision + REVISIONS, was.keys, was.now));
+        assert_eq!((is.revision, is.keys, is.now), (RESTORED_REVISION, was.keys, was.now));
         assert_eq!((restored.revision, restored.keys), (is.revision, is.keys));
         assert_eq!(
             (is.settings, is.level, is.recency, is.bytes),
@@ -55,7 +57,7 @@ fn a_restored_store_is_that_of_the_backup() {
 }
 
 /// Goal: the node of a restored directory starts, serves, writes, stops and starts again; a version of the old cluster
-/// matches nothing, and new ones grow from beyond 2^32.
+/// matches nothing, and new ones grow from the new revision.
 #[test]
 fn old_versions_match_nothing_and_new_ones_grow() {
     runtime().block_on(async {
@@ -63,22 +65,21 @@ fn old_versions_match_nothing_and_new_ones_grow() {
         let disk = disk_with(&bytes);
         let old = load(&bytes, old_cluster);
         let old_version = contents(&old.store).1[1].version;
+        let new_version = Version(old_version.0 + RESTORED_REVISION - contents(&old.store).0.revision);
         let restored = restore_on(&disk, &clock(), Lifetimes::Deadline).expect("restored");
         let node = open(&disk, &clock()).await;
         let status = node.status();
         assert_eq!(status.cluster, restored.cluster);
         assert!(status.applied_index > restored.index, "{status:?}");
         assert!(status.term > old.meta.last_log.term, "terms go on as well: {status:?}");
-        assert_eq!(version(&node, "k1").await, Some(Version(old_version.0 + REVISIONS)));
+        assert_eq!(version(&node, "k1").await, Some(new_version));
         assert_eq!(version(&node, "k4").await, None);
         let with = |version: Version| {
             let Command::Set { key, value, expiry, .. } = set("k1", "new") else { unreachable!("a set") };
             Command::Set { key, value, expiry, condition: Condition::Version(version) }
         };
         assert!(matches!(write(&node, with(old_version)).await, Outcome::Unmet { .. }));
-        let Outcome::Written { version: first, .. } =
-            write(&node, with(Version(old_version.0 + REVISIONS))).await
-        else {
+        let Outcome::Written { version: first, .. } = write(&node, with(new_version)).await else {
             panic!("its present version matches")
         };
         assert_eq!(first, Version(restored.revision + 1));
@@ -109,18 +110,22 @@ fn empty_stores_and_restored_ones_can_be_restored() {
         node.close().await.expect("a clean stop");
         let second = disk_with(&empty);
         let restored = restore_on(&second, &clock, Lifetimes::Deadline).expect("restored");
-        assert_eq!((restored.keys, restored.revision), (0, REVISIONS));
+        assert_eq!((restored.keys, restored.revision), (0, RESTORED_REVISION));
         let node = open(&second, &clock).await;
         let Outcome::Written { version, .. } = write(&node, set("k", "v")).await else { panic!("a set") };
-        assert_eq!(version, Version(REVISIONS + 1));
+        assert_eq!(version, Version(RESTORED_REVISION + 1));
         let again = bytes_of(node.backup().await.expect("a backup"));
         node.close().await.expect("a clean stop");
         let third = disk_with(&again);
+        // The clock has not moved, so it is behind the revision.
         let again = restore_on(&third, &clock, Lifetimes::Remaining).expect("restored");
-        assert_eq!((again.keys, again.revision), (1, 2 * REVISIONS + 1));
+        assert_eq!((again.keys, again.revision), (1, RESTORED_REVISION + 1 + REVISIONS));
         assert_ne!(again.cluster, restored.cluster);
         let node = open(&third, &clock).await;
-        assert_eq!(super::support::version(&node, "k").await, Some(Version(2 * REVISIONS + 1)));
+        assert_eq!(
+            super::support::version(&node, "k").await,
+            Some(Version(RESTORED_REVISION + 1 + REVISIONS))
+        );
         node.close().await.expect("a clean stop");
     });
 }
@@ -233,4 +238,40 @@ fn the_backup_stays_as_it_is() {
         assert_eq!(disk.content(Path::new(FILE)), Some(bytes));
         assert!(told.is_sorted() && told.iter().all(|(done, of)| done <= of), "progress grows: {told:?}");
     });
+}
+
+/// Goal: each restore passes the versions of all earlier clusters, whichever backup they came from.
+#[test]
+fn versions_rise_through_every_restore() {
+    runtime().block_on(async {
+        let clock = clock();
+        let mut backups = vec![backup().await.0];
+        let mut last = Version::ABSENT;
+        for source in [0, 0, 1, 1, 0, 4] {
+            clock.advance(Duration::from_secs(1));
+            let disk = disk_with(&backups[source]);
+            restore_on(&disk, &clock, Lifetimes::Deadline).expect("restored");
+            let node = open(&disk, &clock).await;
+            let Outcome::Written { version, .. } = write(&node, set("lock", "v")).await else {
+                panic!("a set")
+            };
+            assert!(last < version && version.0 < 1 << 53, "{version} after {last}, from backup {source}");
+            last = version;
+            backups.push(bytes_of(node.backup().await.expect("a backup")));
+            node.close().await.expect("a clean stop");
+        }
+    });
+}
+
+/// Goal: a clock that is not set gives no small step, and one that is centuries ahead no version that a double would round.
+#[test]
+fn an_implausible_clock_does_not_decide_the_versions() {
+    let (bytes, cluster) = runtime().block_on(backup());
+    let revision = contents(&load(&bytes, cluster).store).0.revision;
+    for wall in [30_000, 10 * NOW.0] {
+        let clock = clock();
+        clock.set_wall(Timestamp(wall));
+        let restored = restore_on(&disk_with(&bytes), &clock, Lifetimes::Deadline).expect("restored");
+        assert_eq!(restored.revision, revision + REVISIONS, "at {wall}");
+    }
 }

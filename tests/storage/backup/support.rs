@@ -20,8 +20,11 @@ use tokio::time::{Instant, sleep};
 
 pub(crate) use crate::snapshot::support::{Entry, contents};
 
-/// A restore adds this number to every version.
+/// A restore adds this number to every version if it cannot use the clock, and otherwise more.
 pub(crate) const REVISIONS: u64 = 1 << 32;
+
+/// The revision after a restore at [`NOW`].
+pub(crate) const RESTORED_REVISION: u64 = NOW.0 * 1_000;
 
 /// When the tests begin.
 pub(crate) const NOW: Timestamp = Timestamp(1_700_000_000_000);

@@ -3,7 +3,7 @@
 use kvorum::disk::Faulty;
 use kvorum::model::{
     AccountChange, Command, CredentialKind, Level, NewCredential, PasswordHash, Permissions, Principal,
-    SecretHash, Transaction, UserId, UserName,
+    SecretHash, Timestamp, Transaction, UserId, UserName,
 };
 use kvorum::raft::snapshot::{Change, Deadlines, Progress, Rewrite, build, verify};
 use kvorum::store::{Effects, Store};
@@ -77,7 +77,7 @@ fn another_cluster_has_users_and_tokens_but_no_sessions() {
     let folder = open(&disk);
     let globals = store.begin_cut(BUDGET).unwrap();
     let built = build(&RwLock::new(store), globals, meta(9), &folder, &Progress::default()).unwrap();
-    let change = Change { hash_seed: 5, revisions: 1 << 32, deadlines: Deadlines::Kept };
+    let change = Change { hash_seed: 5, at: Timestamp(0), deadlines: Deadlines::Kept };
     let rewrite = Rewrite::survey(&disk, &built.path, change, &mut |_, _| {}).unwrap();
     let other = Faulty::new();
     let new_folder = open(&other);
