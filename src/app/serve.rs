@@ -107,7 +107,7 @@ fn stand_in<T>(config: &Config, end: impl Future<Output = T>) -> Result<Option<T
 
 async fn run(loaded: Loaded, reread: Reread, setup: &Setup, raft: Handle) -> Result<(), Error> {
     let mut signals = Signals::listen()?;
-    let gate = Arc::new(Gate::new());
+    let gate = Arc::new(Gate::starting(Arc::clone(&setup.extras.raft.obstacle)));
     let tasks = Tasks::new();
     tasks.spawn("hang-ups", follow_hang_ups(HangUps::listen()?, loaded, reread, tasks.stopped()));
     let Listening { redis_address, cluster_port, loopback, starting, welcome } =

@@ -88,6 +88,7 @@ impl Extras {
                 policy: raw.store.policy,
                 sizing: Default::default(),
                 restored_admin: None,
+                obstacle: Default::default(),
                 registry: raw.store.registry.clone(),
                 undo_window: raft::UndoWindow {
                     span: Duration::from_secs(raw.snapshot.undo_window_s),

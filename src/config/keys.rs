@@ -272,6 +272,11 @@ const AFTER_STORE: &[Key] = &[
         "Let a removed node rejoin like a node that left: at its next start it moves its old data aside and joins as a new member",
     ),
     key(
+        "cluster.force_new",
+        "false",
+        "Let a new node without other seeds create its cluster at once, instead of first listening for a cluster that has a member at its address",
+    ),
+    key(
         "cluster.replace_after_s",
         "30",
         "Time that a member must be unresponsive before a new member with the same name replaces it",

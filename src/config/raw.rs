@@ -135,6 +135,8 @@ pub(super) struct Cluster {
     pub(super) role: String,
     #[serde(deserialize_with = "switch")]
     pub(super) rejoin: bool,
+    #[serde(deserialize_with = "switch")]
+    pub(super) force_new: bool,
     #[serde(deserialize_with = "whole")]
     pub(super) replace_after_s: u64,
     #[serde(deserialize_with = "whole")]

@@ -387,6 +387,7 @@ fn peer_of(peer: &super::raw::Peer, cluster: &super::raw::Cluster) -> Result<raf
         tls: tls_of(peer)?,
         learner,
         rejoin: cluster.rejoin,
+        force_new: cluster.force_new,
         replace_after: Duration::from_secs(cluster.replace_after_s),
         hand_over_after: Some(cluster.hand_over_after_s)
             .filter(|seconds| *seconds > 0)

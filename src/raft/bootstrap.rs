@@ -1,7 +1,7 @@
 //! How a new node gets into a cluster: it joins the cluster of its seeds, or creates one with them.
 //!
 //! ```text
-//!  no seeds                                   the node creates a cluster of its own
+//!  no seeds                                   the node creates a cluster of its own, but see `founder`
 //!  a seed is a member                         the node asks it to join
 //!  every seed is new and has the same list    the first seed by name creates the cluster: every other
 //!                                             seed promises, on disk, to let no other one do so; then
@@ -23,7 +23,8 @@ use tokio::sync::OnceCell;
 use tokio::time::{Instant, sleep};
 
 use super::error::ClusterError;
-use crate::boxed::{join_all, spawn_blocking};
+use super::options::off_runtime;
+use crate::boxed::join_all;
 use crate::directory::OpenError;
 use crate::directory::{Directory, GivenPromise};
 use crate::member::Member;
@@ -285,18 +286,23 @@ impl Formation {
         Link::new(address, Arc::clone(&self.secret), self.transport.as_ref()).ok()
     }
 
+    /// One attempt to join through the member that has invited this node, if one has.
+    pub(super) async fn accept_invitation(&self) -> Option<NewMember> {
+        let member = self.bootstrap.invited_by.lock().clone()?;
+        let joined = self.join(&self.link(&member)?).await;
+        let log =
+            |reason: &String| tracing::debug!(reason, "the member that invited this node does not admit it");
+        joined.inspect_err(log).ok().map(|identity| NewMember { identity })
+    }
+
     /// One attempt to get into a cluster. The inner error says what the node is waiting for.
     async fn try_form(
         &self,
         hello: &BTreeMap<&String, Seed>,
     ) -> Result<Result<NewMember, String>, OpenError> {
         let name = &self.bootstrap.name;
-        let invited_by = self.bootstrap.invited_by.lock().clone();
-        if let Some(link) = invited_by.and_then(|member| self.link(&member)) {
-            match self.join(&link).await {
-                Ok(identity) => return Ok(Ok(NewMember { identity })),
-                Err(reason) => tracing::debug!(reason, "the member that invited this node does not admit it"),
-            }
+        if let Some(member) = self.accept_invitation().await {
+            return Ok(Ok(member));
         }
         let mut refusal = None;
         for seed in hello.values().filter(|seed| seed.hello.cluster.is_some()) {
@@ -336,13 +342,16 @@ impl Formation {
         }
     }
 
+    /// The backup with which this node would create a cluster, and its level.
+    pub(super) async fn backup(&self) -> Result<Option<(Beginning, Level)>, OpenError> {
+        let Some(beginning) = self.beginning.clone() else { return Ok(None) };
+        let directory = self.bootstrap.directory.clone();
+        self.resolved.get_or_try_init(|| off_runtime(move || beginning.resolve(&directory))).await.cloned()
+    }
+
     /// The first level of a new cluster: that of the backup, or else `known`, which all seeds support.
     async fn level(&self, known: Level) -> Result<Level, OpenError> {
-        let Some(beginning) = self.beginning.clone() else { return Ok(known) };
-        let directory = self.bootstrap.directory.clone();
-        let resolved =
-            self.resolved.get_or_try_init(|| off_runtime(move || beginning.resolve(&directory))).await?;
-        let Some((beginning, level)) = resolved.clone() else { return Ok(known) };
+        let Some((beginning, level)) = self.backup().await? else { return Ok(known) };
         let max_level = self.bootstrap.name.max_level;
         if level > max_level {
             let file = beginning.what.file.display();
@@ -490,10 +499,4 @@ impl Formation {
         };
         link.call(&me.to(0, 0, Level::FIRST.0), ask, patience).await
     }
-}
-
-/// Runs `work`, which waits for a disk, on a thread for blocking work.
-pub(crate) async fn off_runtime<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
-    let done = spawn_blocking(work).await;
-    done.unwrap_or_else(|panic| std::panic::resume_unwind(panic.into_panic()))
 }

@@ -60,6 +60,8 @@ pub struct PeerConfig {
     pub learner: bool,
     /// Whether a node that was removed joins as a new member at its next start, as a node that left does.
     pub rejoin: bool,
+    /// Whether a new node without other seeds creates its cluster at once, even if another cluster calls its address.
+    pub force_new: bool,
     /// How long a member must be silent before a new one with its name replaces it.
     pub replace_after: Duration,
     /// The leader raises the level by itself once every member has supported it for this time; `None`: never.
@@ -79,6 +81,7 @@ impl Default for PeerConfig {
             tls: None,
             learner: false,
             rejoin: false,
+            force_new: false,
             replace_after: Duration::from_secs(30),
             level_auto_raise_after: None,
             hand_over_after: Some(Duration::from_secs(60)),

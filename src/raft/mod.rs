@@ -33,6 +33,7 @@ mod commit;
 mod config;
 mod datadir;
 mod error;
+mod founder;
 mod inbound;
 mod log;
 mod node;

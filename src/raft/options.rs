@@ -1,7 +1,7 @@
 //! [`Options`] of a node, and how long work lets the other tasks of the runtime run.
 
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use futures_util::FutureExt;
@@ -10,6 +10,7 @@ use tokio::runtime::{Handle, RuntimeFlavor};
 use tokio::task::{block_in_place, yield_now};
 
 use super::{Config, PeerConfig, SnapshotConfig};
+use crate::boxed::spawn_blocking;
 use crate::clock::Clock;
 use crate::disk::Disk;
 use crate::model::{Level, Policy, RegistryChange, Settings, Timestamp};
@@ -101,6 +102,8 @@ pub(crate) struct Extras {
     pub(crate) sizing: Sizing,
     /// For a new cluster that begins with a backup.
     pub(crate) restored_admin: Option<AdminPassword>,
+    /// Receives the reason why the start waits for an operator.
+    pub(crate) obstacle: Arc<OnceLock<&'static str>>,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -153,6 +156,8 @@ pub enum Motive {
     RedisFiles {
         /// The time that counts as that of the restore, so that the node knows its first revision in advance.
         at: Timestamp,
+        /// Whether an operator has asked for the files. Otherwise the node has just found them.
+        is_chosen: bool,
     },
 }
 
@@ -186,4 +191,10 @@ pub(crate) fn run_long<T>(work: impl FnOnce() -> T) -> T {
     let flavor = Handle::try_current().map(|runtime| runtime.runtime_flavor());
     // The runtime of a simulation has no other thread.
     if matches!(flavor, Ok(RuntimeFlavor::MultiThread)) { block_in_place(work) } else { work() }
+}
+
+/// Runs `work`, which waits for a disk, on a thread for blocking work.
+pub(crate) async fn off_runtime<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
+    let done = spawn_blocking(work).await;
+    done.unwrap_or_else(|panic| std::panic::resume_unwind(panic.into_panic()))
 }

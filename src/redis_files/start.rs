@@ -217,7 +217,7 @@ impl Start {
         let store =
             import::into_store(&*folder.disk, head, store, ClockOffset::default(), folder.unsupported)
                 .map_err(|error| first_load_failed(head, &error.to_string()))?;
-        let seed = node.write_seed(store, SystemClock.wall())?;
+        let seed = node.write_seed(store, SystemClock.wall(), self.choice == Some(StartFrom::Files))?;
         record.forget_store();
         self.note_load(head, State::new(node.cluster()?, seed.version, folder.is_append_only), record)?;
         Ok(seed.restore)

@@ -14,6 +14,7 @@ mod engine;
 mod failover;
 mod followed;
 mod formation;
+mod founder;
 mod full_disk;
 mod identity;
 mod installation;

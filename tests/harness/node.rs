@@ -265,6 +265,10 @@ fn prepared(command: Command, what: &str, directory: &Path, settings: &[(&str, &
         "resp.listen=",
     ]);
     command.args(["--set", "shutdown.drain_ms=0", "--set", "wal.segment_bytes=1MiB"]);
+    // Each new shard would listen for seconds. An earlier release does not know the setting.
+    if command.get_program() == PROGRAM {
+        command.args(["--set", "cluster.force_new=true"]);
+    }
     command.arg("--data-dir").arg(directory);
     for (key, value) in settings {
         command.args(["--set", &format!("{key}={value}")]);

@@ -124,7 +124,7 @@ impl StoppedNode {
     }
 
     /// Prepares a new node with `store`. The files of an earlier node move aside.
-    pub(crate) fn write_seed(&self, store: Store, at: Timestamp) -> Result<Seed, OpenError> {
+    pub(crate) fn write_seed(&self, store: Store, at: Timestamp, is_chosen: bool) -> Result<Seed, OpenError> {
         let directory = &self.directory;
         let mut version = DataVersion::of(&store);
         version.revision += Version(version.revision).restore_step(at);
@@ -137,7 +137,11 @@ impl StoppedNode {
             tracing::warn!(to = %directory.root().join(aside).display(), "moved the earlier store aside");
         }
         Ok(Seed {
-            restore: Restore { file, lifetimes: Lifetimes::Deadline, motive: Motive::RedisFiles { at } },
+            restore: Restore {
+                file,
+                lifetimes: Lifetimes::Deadline,
+                motive: Motive::RedisFiles { at, is_chosen },
+            },
             version,
         })
     }

@@ -19,6 +19,7 @@ use crate::model::{LogEntry, Slot, Timestamp, Touch, Version, codec};
 use crate::raft::apply::{LruSample, Raft, Snapshots};
 use crate::raft::bootstrap::BootstrapState;
 use crate::raft::cluster::{Members, overview};
+use crate::raft::founder::MissedCalls;
 use crate::raft::log::sync_wal;
 use crate::raft::outbound::{HEARTBEAT_TIMEOUT, Roster, clocks_message, convert};
 use crate::raft::peer::message::{
@@ -43,6 +44,7 @@ pub(crate) struct Dispatcher {
     bootstrap: Arc<BootstrapState>,
     handles: OnceLock<MemberHandles>,
     pub(crate) shards: OnceLock<ShardHandler>,
+    pub(in crate::raft) missed_calls: MissedCalls,
     refused: Mutex<BTreeMap<&'static str, u64>>,
 }
 
@@ -68,7 +70,13 @@ pub(crate) struct MemberHandles {
 
 impl Dispatcher {
     pub(crate) fn new(bootstrap: Arc<BootstrapState>) -> Dispatcher {
-        Dispatcher { bootstrap, handles: OnceLock::new(), shards: OnceLock::new(), refused: Mutex::default() }
+        Dispatcher {
+            bootstrap,
+            handles: OnceLock::new(),
+            shards: OnceLock::new(),
+            missed_calls: MissedCalls::default(),
+            refused: Mutex::default(),
+        }
     }
 
     /// Starts to answer as a member.
@@ -95,9 +103,14 @@ impl Dispatcher {
 
     /// Checks the envelope of a message, and returns the parts that answer it.
     fn admit(&self, envelope: &Envelope) -> Result<&MemberHandles, Rejection> {
-        let handles = self.member()?;
+        let handles = self.member().inspect_err(|_| self.missed_calls.note_member())?;
         handles.roster.guard().check(envelope, handles.roster.max_level().0)?;
         Ok(handles)
+    }
+
+    /// As [`Dispatcher::admit`], for a message that only a leader sends, and only to its members.
+    fn admit_leader(&self, envelope: &Envelope) -> Result<&MemberHandles, Rejection> {
+        self.admit(envelope).inspect_err(|_| self.missed_calls.note_leader())
     }
 
     /// Answers a call. The large futures of rare requests are boxed, because each read of a cluster moves this one.
@@ -131,7 +144,11 @@ impl Dispatcher {
             PeerRequest::MembershipQuery(asked) => Ok(PeerResponse::MembershipReply(
                 boxed(overview::answer_membership_query(&self.member()?.barrier, asked)).await,
             )),
-            ask => self.admit(envelope)?.answer(envelope.from.node, ask).await,
+            ask => {
+                let is_heartbeat = matches!(ask, PeerRequest::Append(_));
+                let handles = if is_heartbeat { self.admit_leader(envelope) } else { self.admit(envelope) };
+                handles?.answer(envelope.from.node, ask).await
+            }
         }
     }
 
@@ -141,8 +158,7 @@ impl Dispatcher {
         envelope: &Envelope,
         appends: Messages<message::Append>,
     ) -> Result<BoxStream<'static, Result<message::Appended, Status>>, Rejection> {
-        let handles = self.admit(envelope)?;
-        Ok(handles.append(appends))
+        Ok(self.admit_leader(envelope)?.append(appends))
     }
 
     /// Receives a snapshot. The sender logs the inner error.
@@ -151,8 +167,7 @@ impl Dispatcher {
         envelope: &Envelope,
         pieces: Streaming<message::SnapshotChunk>,
     ) -> Result<Result<message::Installed, String>, Rejection> {
-        let handles = self.admit(envelope)?;
-        Ok(handles.install(pieces).await)
+        Ok(self.admit_leader(envelope)?.install(pieces).await)
     }
 
     /// Answers the requests of a stream, each as soon as possible.

@@ -18,9 +18,11 @@ use super::peer_setup::PeerSetup;
 use super::start::FAILED_START_TIMEOUT;
 use crate::model::ShardId;
 use crate::raft::UndoWindow;
-use crate::raft::bootstrap::{Formation, off_runtime};
+use crate::raft::bootstrap::Formation;
 use crate::raft::datadir::{Beginning, Claimed, Recovered, claim, recover_node};
-use crate::raft::{Extras, OpenError, Options, Transport};
+use crate::raft::founder::await_invitation;
+use crate::raft::options::off_runtime;
+use crate::raft::{Extras, Motive, OpenError, Options, Transport};
 use crate::wal;
 
 impl Node {
@@ -49,6 +51,7 @@ impl Node {
             undo_window: UndoWindow::default(),
             sizing: options.fixed_sizing(),
             restored_admin: None,
+            obstacle: Arc::default(),
         };
         Node::open_with(options, transport, extras).await
     }
@@ -114,11 +117,27 @@ async fn form(
         beginning: beginning(options, extras),
         resolved: Default::default(),
     };
+    if must_listen(options, &formation).await? && peers.dispatcher.missed_calls.listen(&options.raft).await {
+        return Ok(await_invitation(&formation, &peers.advertise, &extras.obstacle).await.identity);
+    }
     let Some(unclean) = &claimed.unclean else { return Ok(formation.run().await?.identity) };
     let formed = formation.replace(unclean.identity).await;
     let directory = claimed.directory.clone();
     blocking(options, move |_| directory.adopt_new_identity()).await?;
     Ok(formed.identity)
+}
+
+/// Whether the node would create a cluster alone, at an address that another cluster may know. A restore never yields to
+/// that cluster: it is the operator's way to replace it.
+async fn must_listen(options: &Options, formation: &Formation) -> Result<bool, OpenError> {
+    let peer = &options.peer;
+    if peer.listen.is_none() || peer.has_others() || peer.force_new {
+        return Ok(false);
+    }
+    // The files of Redis that a member has left beside its emptied directory are no restore.
+    Ok(formation.backup().await?.is_none_or(|(beginning, _)| {
+        matches!(beginning.what.motive, Motive::RedisFiles { is_chosen: false, .. })
+    }))
 }
 
 /// The backup from which a new cluster begins, if one is configured.

@@ -37,6 +37,8 @@ pub struct Gate {
     kv: OnceLock<Kv>,
     /// Why the gate is closed, if it is.
     closed: &'static str,
+    /// It replaces that reason once the start waits for an operator.
+    obstacle: Arc<OnceLock<&'static str>>,
     pub(super) draining: CancellationToken,
     /// The state of `draining`, for readers that cannot afford its lock.
     is_draining: AtomicBool,
@@ -72,11 +74,17 @@ impl Gate {
         Gate::closed("the node is starting and recovering its data")
     }
 
+    /// As [`Gate::new`], for a start that may report an obstacle.
+    pub(crate) fn starting(obstacle: Arc<OnceLock<&'static str>>) -> Gate {
+        Gate { obstacle, ..Gate::new() }
+    }
+
     /// A gate that is closed for another reason.
     pub fn closed(reason: &'static str) -> Gate {
         Gate {
             kv: OnceLock::new(),
             closed: reason,
+            obstacle: Arc::default(),
             draining: CancellationToken::new(),
             is_draining: AtomicBool::new(false),
             leaving: AtomicBool::new(false),
@@ -253,7 +261,7 @@ impl Gate {
     pub fn kv(&self) -> Result<&Kv, Error> {
         match self.kv.get() {
             Some(kv) => Ok(kv),
-            None => Err(Error::Unavailable(self.closed)),
+            None => Err(Error::Unavailable(self.obstacle.get().unwrap_or(&self.closed))),
         }
     }
 
