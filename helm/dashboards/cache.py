@@ -1,11 +1,30 @@
 """What the keys do: hits, memory, expiry and eviction. All nodes of a shard hold the same keys, so this is about one shard."""
 
 from panels import board, graph, slow_traces, text_tile, tile
-from queries import GOOD, LEADERLESS, NOTICE, WARNING, State, relabel, scraped
+from queries import GOOD, LEADERLESS, NO_METRICS, NOTICE, WARNING, State, relabel, scraped
 
 HITS = "sum(rate(kvorum_hits_total{cluster}[$rate]))"
 MISSES = "sum(rate(kvorum_misses_total{cluster}[$rate]))"
 FILLED = "max(kvorum_store_bytes{cluster} / (kvorum_store_limit_bytes{cluster} > 0))"
+KEYS_FILLED = "max(kvorum_keys{cluster} / (kvorum_store_limit_keys{cluster} > 0))"
+# The condition of the alert KvorumMemoryNearlyFull.
+REJECTS_SOON = (
+    f"(({FILLED} > 0.8 or {KEYS_FILLED} > 0.8)"
+    ' and on () kvorum_eviction_policy_info{cluster, policy="noeviction"} == 1)'
+)
+TO_EVICT = "For a cache, set KVORUM_STORE__EVICTION=lru, or store.eviction=lru with Helm."
+
+
+def memory_tile():
+    return tile(
+        "Memory in use",
+        "Accounted bytes of keys and values, as a fraction of the limit. A full store rejects writes, unless its policy"
+        f" evicts keys. The tile warns of that from 80 % of the limit on bytes or keys. {TO_EVICT}",
+        FILLED,
+        "percentunit",
+        unless=(NO_METRICS, State("over 80 %: rejects writes when full", WARNING, REJECTS_SOON)),
+        otherwise=[State("no limit")],
+    )
 
 
 def by_class(unit):
@@ -21,16 +40,10 @@ def by_class(unit):
 def dashboard():
     state = [
         tile("Keys", "Keys in the store. Expired keys count until they are removed.", "max(kvorum_keys{cluster})", "short"),
-        tile(
-            "Memory in use",
-            "Accounted bytes of keys and values, as a fraction of the limit.",
-            FILLED,
-            "percentunit",
-            otherwise=[State("no limit")],
-        ),
+        memory_tile(),
         text_tile(
             "Eviction",
-            "Eviction policy. With noeviction, a full store rejects writes that need more memory.",
+            f"Eviction policy. With noeviction, a full store rejects writes that need more memory. {TO_EVICT}",
             relabel("max by (policy) (kvorum_eviction_policy_info{cluster})", "text", "$1", "policy", "(.*)"),
         ),
         tile(

@@ -1,5 +1,6 @@
 """The first dashboard to open: is the cluster well, and what does it do?"""
 
+from cache import memory_tile
 from panels import board, graph, node_text, roles, rows, slow_traces, text_tile, tile, timeline
 from queries import BAD, DOWN, GOOD, LEADERLESS, NOTICE, WARNING, State, named, or_down, percentiles, traffic
 from grafana_foundation_sdk.models.dashboard import ValueMap, ValueMappingResult
@@ -63,14 +64,7 @@ def dashboard():
             "sum(rate(kvorum_commands_total{cluster}[$rate]))",
             "ops",
         ),
-        tile(
-            "Memory in use",
-            "Accounted bytes of keys and values, as a fraction of the limit. A full store evicts keys, or rejects writes if"
-            " eviction is off.",
-            "max(kvorum_store_bytes{cluster} / (kvorum_store_limit_bytes{cluster} > 0))",
-            "percentunit",
-            otherwise=[State("no limit")],
-        ),
+        memory_tile(),
     ]
     requests = [
         graph(

@@ -1,4 +1,4 @@
-# Cases for the alerts on eviction classes in helm/kvorum/files/rules.yaml: see rules_test.yaml beside this file.
+# Cases for the alerts on a full store and on eviction classes in helm/kvorum/files/rules.yaml: see rules_test.yaml beside this file.
 
 rule_files: [../../helm/kvorum/files/rules.yaml]
 evaluation_interval: 1m
@@ -215,3 +215,42 @@ tests:
     alert_rule_test:
       - {eval_time: 22m, alertname: KvorumLastKeysEvicted}
       - {eval_time: 35m, alertname: KvorumLastKeysEvicted}
+
+  - name: A store that evicts nothing warns early of either limit, and not below 80 %
+    interval: 1m
+    input_series:
+      - {series: 'kvorum_store_bytes{kvorum_cluster="bytes",node="1"}', values: 850x9}
+      - {series: 'kvorum_store_limit_bytes{kvorum_cluster="bytes",node="1"}', values: 1000x9}
+      - {series: 'kvorum_keys{kvorum_cluster="bytes",node="1"}', values: 10x9}
+      - {series: 'kvorum_store_limit_keys{kvorum_cluster="bytes",node="1"}', values: 100x9}
+      - {series: 'kvorum_eviction_policy_info{kvorum_cluster="bytes",node="1",policy="noeviction"}', values: 1x9}
+      - {series: 'kvorum_store_bytes{kvorum_cluster="keys",node="1"}', values: 100x9}
+      - {series: 'kvorum_store_limit_bytes{kvorum_cluster="keys",node="1"}', values: 1000x9}
+      - {series: 'kvorum_keys{kvorum_cluster="keys",node="1"}', values: 85x9}
+      - {series: 'kvorum_store_limit_keys{kvorum_cluster="keys",node="1"}', values: 100x9}
+      - {series: 'kvorum_eviction_policy_info{kvorum_cluster="keys",node="1",policy="noeviction"}', values: 1x9}
+      - {series: 'kvorum_store_bytes{kvorum_cluster="roomy",node="1"}', values: 790x9}
+      - {series: 'kvorum_store_limit_bytes{kvorum_cluster="roomy",node="1"}', values: 1000x9}
+      - {series: 'kvorum_keys{kvorum_cluster="roomy",node="1"}', values: 79x9}
+      - {series: 'kvorum_store_limit_keys{kvorum_cluster="roomy",node="1"}', values: 100x9}
+      - {series: 'kvorum_eviction_policy_info{kvorum_cluster="roomy",node="1",policy="noeviction"}', values: 1x9}
+    alert_rule_test:
+      - alertname: KvorumMemoryNearlyFull
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: warning, kvorum_cluster: bytes}
+            exp_annotations:
+              summary: The store of cluster bytes is nearly full
+              description: >-
+                85% of the limit is in use. A full store rejects writes. Raise the limit, or make it a
+                cache with KVORUM_STORE__EVICTION=lru (Helm: store.eviction=lru).
+              runbook: src/docs/runbooks.md#kvorummemorynearlyfull
+              runbook_url: src/docs/runbooks.md#kvorummemorynearlyfull
+          - exp_labels: {severity: warning, kvorum_cluster: keys}
+            exp_annotations:
+              summary: The store of cluster keys is nearly full
+              description: >-
+                85% of the limit is in use. A full store rejects writes. Raise the limit, or make it a
+                cache with KVORUM_STORE__EVICTION=lru (Helm: store.eviction=lru).
+              runbook: src/docs/runbooks.md#kvorummemorynearlyfull
+              runbook_url: src/docs/runbooks.md#kvorummemorynearlyfull

@@ -155,7 +155,8 @@ def main():
             "OTEL_METRIC_EXPORT_INTERVAL": INTERVAL_MS,
             "KVORUM_DEPLOYMENT": "shop",
         }
-        limits = {"store.max_bytes": "64MiB", "store.max_keys": 3, "runtime.memory_bytes": "1GiB"}
+        limits = {"store.max_bytes": "64MiB", "store.max_keys": 3, "store.eviction": "lru"}
+        limits["runtime.memory_bytes"] = "1GiB"
         first = Shard(directory / "first", 3, limits, variables)
         stack.callback(first.stop)
         second = Shard(directory / "second", 1, {}, variables)

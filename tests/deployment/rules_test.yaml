@@ -421,7 +421,9 @@ tests:
           - exp_labels: {severity: warning, kvorum_cluster: a}
             exp_annotations:
               summary: The store of cluster a is nearly full
-              description: '95% of the limit is in use. A full store rejects writes.'
+              description: >-
+                95% of the limit is in use. A full store rejects writes. Raise the limit, or make it a
+                cache with KVORUM_STORE__EVICTION=lru (Helm: store.eviction=lru).
               runbook: src/docs/runbooks.md#kvorummemorynearlyfull
               runbook_url: src/docs/runbooks.md#kvorummemorynearlyfull
 

@@ -120,7 +120,9 @@ tests:
           - exp_labels: {severity: warning, kvorum_cluster: b, shard: "1"}
             exp_annotations:
               summary: The store of cluster b is nearly full
-              description: 95% of the limit is in use. A full store rejects writes.
+              description: >-
+                95% of the limit is in use. A full store rejects writes. Raise the limit, or make it a
+                cache with KVORUM_STORE__EVICTION=lru (Helm: store.eviction=lru).
               runbook: src/docs/runbooks.md#kvorummemorynearlyfull
               runbook_url: src/docs/runbooks.md#kvorummemorynearlyfull
 

@@ -301,10 +301,36 @@ def check_schedules(directory, stack):
     scenario.view(late).expect_tiles({"Last backup": Shown("overdue", "orange")})
 
 
+def check_full_stores(directory, stack):
+    """Goal: the tile warns before either limit of a store that evicts nothing. Other stores have their figure."""
+    directory.mkdir()
+    small = {"store.max_bytes": "1MiB"}
+    stores = {"bytes": small, "keys": {"store.max_keys": 10}, "cache": small | {"store.eviction": "lru"}}
+    shards = {}
+    for name, settings in (stores | {"roomy": {"store.max_bytes": "2MiB"}}).items():
+        shard = shards[name] = Shard(directory / name, 1, settings)
+        stack.callback(shard.stop)
+        for n in range(9):
+            shard.run("set", f"key:{n}", "v" * 100_000)
+    prometheus = Prometheus(directory, [shard.targets[0] for shard in shards.values()], {"namespace": "shop"})
+    stack.callback(prometheus.stop)
+    eventually("Prometheus", prometheus.is_ready)
+    scenario = Scenario(prometheus, shards["bytes"], None)
+    scenario.reach("full stores", [f"{shard.metric('kvorum_keys')} == 9" for shard in shards.values()])
+    for name, shard in shards.items():
+        shard.identify(prometheus, scenario.now)
+        view = scenario.view(shard)
+        if name in ("bytes", "keys"):
+            view.expect_tiles({"Memory in use": Shown("over 80 %: rejects writes when full", "orange")})
+        else:
+            view.expect("the blue tiles lack", {"Memory in use"} - view.titles("blue".__eq__), set())
+
+
 def main():
     with tempfile.TemporaryDirectory() as scratch, contextlib.ExitStack() as stack:
         directory = pathlib.Path(scratch)
-        settings = {"store.max_bytes": "64MiB", "store.max_keys": 3, "runtime.memory_bytes": "1GiB"}
+        settings = {"store.max_bytes": "64MiB", "store.max_keys": 3, "store.eviction": "lru"}
+        settings["runtime.memory_bytes"] = "1GiB"
         first = Shard(directory / "first", 3, settings | DEPLOYMENT)
         stack.callback(first.stop)
         second = Shard(directory / "second", 1, DEPLOYMENT)
@@ -322,6 +348,8 @@ def main():
             print(f"{state}: {time.monotonic() - started:.1f} s", flush=True)
         stack.close()
         check_schedules(directory / "schedules", stack)
+        stack.close()
+        check_full_stores(directory / "stores", stack)
     empty = {place for place, found in has_data.items() if not found}
     for place in sorted(empty - WITHOUT_DATA):
         fail(f"{place}: no data in any state")

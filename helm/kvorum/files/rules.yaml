@@ -292,16 +292,20 @@ groups:
           runbook: src/docs/runbooks.md#kvorumdisknearlyfull
           runbook_url: '{{ or $externalLabels.kvorum_runbooks "src/docs/runbooks.md" }}#kvorumdisknearlyfull'
 
-      # Where keys are evicted, a full store is the normal state.
+      # Where keys are evicted, a full store is the normal state. The label `limit` keeps both shares in the `or`.
       - alert: KvorumMemoryNearlyFull
         expr: >-
-          max by (namespace, kvorum_cluster, shard) (kvorum_store_bytes / (kvorum_store_limit_bytes > 0)) > 0.9
+          max by (namespace, kvorum_cluster, shard) (
+            kvorum_store_bytes / (kvorum_store_limit_bytes > 0)
+            or label_replace(kvorum_keys / (kvorum_store_limit_keys > 0), "limit", "keys", "", "")) > 0.8
           and on (kvorum_cluster) kvorum_eviction_policy_info{policy="noeviction"} == 1
-        for: 5m
+        for: 1m
         labels: {severity: warning}
         annotations:
           summary: The store of cluster {{ $labels.kvorum_cluster }} is nearly full
-          description: '{{ $value | humanizePercentage }} of the limit is in use. A full store rejects writes.'
+          description: >-
+            {{ $value | humanizePercentage }} of the limit is in use. A full store rejects writes. Raise the limit, or make
+            it a cache with KVORUM_STORE__EVICTION=lru (Helm: store.eviction=lru).
           runbook: src/docs/runbooks.md#kvorummemorynearlyfull
           runbook_url: '{{ or $externalLabels.kvorum_runbooks "src/docs/runbooks.md" }}#kvorummemorynearlyfull'
 
