@@ -81,8 +81,10 @@ x-settings: &settings
   OTEL_EXPORTER_OTLP_ENDPOINT: ${KVORUM_OTLP_ENDPOINT-${COMPOSE_PROFILES:+http://collector:4317}}
   KVORUM_CLUSTER__SEEDS: kvorum-1:7000,kvorum-2:7000,kvorum-3:7000
   KVORUM_CLUSTER__SECRET_FILE: /secrets/cluster
-  # This seeds a new cluster, and has no effect on an existing one.
+  # A change of these two applies to each shard at the next `up`. While they stay the same, so do an admin's settings.
   KVORUM_STORE__MAX_BYTES: 512MiB
+  # `lru` makes a cache. Empty: a new cluster evicts nothing, and an existing one keeps its policy.
+  KVORUM_STORE__EVICTION: ${KVORUM_STORE__EVICTION:-}
   KVORUM_CLUSTER__RESTORE_SHARD: "0"
 
 # Shared by the nodes of the second shard. They lack the name `kvorum`, because clients must not reach a shard before it
@@ -272,7 +274,8 @@ services:
       kvorum-1: {condition: service_healthy}
     volumes: ["data-1:/node:ro", "load:/data"]
 
-  # A light mixed workload that fills the dashboards. Its keys start with `load:` and expire.
+  # A light mixed workload that fills the dashboards. Its keys start with `load:` and expire. They take a few megabytes, so
+  # it works under `noeviction`. The store may hold your records, so only KVORUM_STORE__EVICTION changes that policy.
   load:
     extends: {file: docker/services.yaml, service: beside}
     image: ${KVORUM_IMAGE:-kvorum}

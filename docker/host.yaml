@@ -36,6 +36,8 @@ services:
       KVORUM_AUTH__ENABLED: "true"
       KVORUM_AUTH__ADMIN_PASSWORD_FILE: /secrets/admin
       KVORUM_STORE__MAX_BYTES: 512MiB
+      # `lru` makes a cache. Empty: a new cluster evicts nothing, and an existing one keeps its policy.
+      KVORUM_STORE__EVICTION: ${KVORUM_STORE__EVICTION:-}
       OTEL_EXPORTER_OTLP_ENDPOINT: ${KVORUM_OTLP_ENDPOINT:-}
     # Published ports bypass firewalls such as ufw, so they are open on one address only.
     ports:

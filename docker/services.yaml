@@ -77,20 +77,22 @@ services:
       KVORUM_DEPLOYMENT: ${COMPOSE_PROJECT_NAME:-}
       KVORUM_PEER__LISTEN: 0.0.0.0:7000
       KVORUM_UNDO_COMMAND: &undo-command ${KVORUM_COMPOSE_COMMAND:-docker compose} run --rm undo{shard}
-      # The next three are first values. The rules and prefixes of an admin stay.
-      # A full store evicts queues and locks last: see src/docs/memory.md#queues-and-locks. An empty value sets no rules.
+      # The rules and prefixes of an admin stay, as long as the next three do not change.
+      # A cache never evicts the known queues and locks: see src/docs/memory.md#queues-and-locks. Empty: no rules.
       KVORUM_EVICTION_RULES: >-
         ${KVORUM_EVICTION_RULES-last collections,
-        last prefix=bull:,
-        last prefix=rq:,
+        never prefix=queue:,
+        never prefix=bull:,
+        never prefix=rq:,
         normal prefix=rq:results:,
-        last prefix=celery-taskset-meta-,
-        last prefix=unacked_mutex,
-        last prefix=lock:,
-        last prefix=asynq:,
-        last prefix=laravel_horizon:,
-        last prefix=laravel-database-laravel-cache-laravel,
-        last prefix=laravel_database_laravel_cache_laravel}
+        never prefix=celery,
+        normal prefix=celery-task-meta-,
+        never prefix=unacked,
+        never prefix=lock:,
+        never prefix=asynq:,
+        never prefix=laravel_horizon:,
+        never prefix=laravel-database-laravel-cache-laravel,
+        never prefix=laravel_database_laravel_cache_laravel}
       # A blocking pop whose reply is lost returns to its key, for the queues of Sidekiq and Celery.
       KVORUM_REDELIVER_PREFIXES: ${KVORUM_REDELIVER_PREFIXES-queue:,celery}
       # `yes` does that for all keys, and `no` for none.

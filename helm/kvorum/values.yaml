@@ -63,31 +63,35 @@ store:
   # Maximum number of keys in each shard; 0: no limit
   # @schema {"minimum": 0}
   maxKeys: 0
-  # Eviction policy at the limit. `allkeys-lru` and `allkeys-lfu` mean `lru` and `lfu`
-  # @schema {"enum": ["lru", "volatile-lru", "volatile-ttl", "noeviction", "lfu",
+  # Eviction policy at the limit; `lru` makes a cache. Empty: a new cluster rejects writes when it is full, and an existing
+  # one keeps its policy. `allkeys-lru` and `allkeys-lfu` mean `lru` and `lfu`
+  # @schema {"enum": ["", "lru", "volatile-lru", "volatile-ttl", "noeviction", "lfu",
   # @schema "volatile-lfu", "volatile-random", "allkeys-random", "allkeys-lru", "allkeys-lfu"]}
-  eviction: lru
+  eviction: ""
   # Eviction rules of a new cluster: `never`, `last` or `normal`, then `database=N`, `prefix=P`, both in this order, or
   # `collections`. An upgrade changes no rule: use `kvorum evict rule`
   # @schema {"maxItems": 1024, "items": {"type": "string", "pattern":
   # @schema "^((never|last|normal) (collections|database=(1[0-5]|\\d)|(database=(1[0-5]|\\d) )?prefix=[^,\\s]{1,256}))?$"}}
   evictionRules:
-    # The queues of Sidekiq, Celery and most others
+    # The queues of other programs, and Celery's queues with other names
     - last collections
-    # BullMQ's job counters and locks
-    - "last prefix=bull:"
+    # Sidekiq's queues
+    - "never prefix=queue:"
+    # BullMQ's jobs, counters and locks
+    - "never prefix=bull:"
     # RQ's jobs, workers and locks, without its results
-    - "last prefix=rq:"
+    - "never prefix=rq:"
     - "normal prefix=rq:results:"
-    # Celery's unfinished chords, and its lock
-    - last prefix=celery-taskset-meta-
-    - last prefix=unacked_mutex
-    - "last prefix=lock:"
-    - "last prefix=asynq:"
+    # Celery's default queue and unfinished chords, without its results; then its running jobs and their lock
+    - never prefix=celery
+    - normal prefix=celery-task-meta-
+    - never prefix=unacked
+    - "never prefix=lock:"
+    - "never prefix=asynq:"
     # Laravel's Horizon, and the locks of its unique and non-overlapping jobs
-    - "last prefix=laravel_horizon:"
-    - last prefix=laravel-database-laravel-cache-laravel
-    - last prefix=laravel_database_laravel_cache_laravel
+    - "never prefix=laravel_horizon:"
+    - never prefix=laravel-database-laravel-cache-laravel
+    - never prefix=laravel_database_laravel_cache_laravel
   # A new cluster redelivers a blocking pop of these keys if its reply is lost; a job can then run twice
   # @schema {"maxItems": 256, "items": {"type": "string", "pattern": "^[^,*\\s]*$"}}
   redeliverPrefixes: ["queue:", celery]

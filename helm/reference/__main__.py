@@ -30,7 +30,7 @@ REQUIRED: list[str] = """
     image image.repository imagePullSecrets ingress lifecycle lifecycle.waitSeconds listenAddress maintenance metrics
     networkPolicy overrides persistence podDisruptionBudget podLabels probes probes.liveness probes.readiness probes.startup
     replicaCount resp resp.enabled restore scaling scaling.leave service service.leader service.leader.enabled service.ports
-    service.ports.http service.read serviceAccount serviceBinding settingsJob store store.eviction store.maxBytes
+    service.ports.http service.read serviceAccount serviceBinding settingsJob store store.maxBytes
     store.maxValueBytes tls tls.clients tls.clients.enabled tls.peer
 """.split()
 

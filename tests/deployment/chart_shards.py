@@ -1,6 +1,7 @@
 """Checks the objects that the chart renders for several shards, and for a change of a release that exists."""
 
 import json
+import re
 import tempfile
 import tomllib
 
@@ -104,7 +105,13 @@ def config(objects, name):
 
 
 def followed(objects, name="kvorum"):
-    return tomllib.loads(objects["ConfigMap", name]["data"]["settings.toml"])
+    return tomllib.loads(objects["ConfigMap", name]["data"][followed_key(objects, name)])
+
+
+def followed_key(objects, name="kvorum"):
+    variables = objects["StatefulSet", name]["spec"]["template"]["spec"]["containers"][0]["env"]
+    (path,) = (one["value"] for one in variables if one["name"] == "KVORUM_SETTINGS_FILE")
+    return path.removeprefix("/etc/kvorum/")
 
 
 def selected(objects, selector):
@@ -217,10 +224,15 @@ def test_only_new_settings_take_a_backup():
 
 
 def test_notes_warn_of_eviction():
-    """Goal: the notes say so whenever a limit and a policy can evict a key."""
-    stores = [{}, {"maxBytes": 0, "maxKeys": 5}, {"maxBytes": 0}, {"eviction": "noeviction"}]
-    notes = [dry_run({}, store=store)["info"]["notes"] for store in stores]
-    assert ["store.eviction=noeviction" in text for text in notes] == [True, True, False, False]
+    """Goal: the notes say what a full store does, and name the value for the opposite."""
+    for store, advice in (
+        ({}, ["lru"]),
+        ({"eviction": "noeviction"}, ["lru"]),
+        ({"eviction": "allkeys-lru"}, ["noeviction"]),
+        ({"eviction": "lfu", "maxBytes": 0, "maxKeys": 5}, ["noeviction"]),
+        ({"eviction": "lru", "maxBytes": 0}, []),
+    ):
+        assert re.findall(r"store\.eviction=(\w+)", dry_run({}, store=store)["info"]["notes"]) == advice, store
 
 
 def test_shards_reach_each_other():

@@ -43,7 +43,7 @@ def mounts(service):
 def check_same_variables():
     """Goal: both files give a node the same settings. No limit or policy overrides the flags of Redis."""
     shared = [f"KVORUM_{name}" for name in ("BACKUP", "UNDO", "EVICTION", "REDELIVER", "CLUSTER__RESTORE_FROM")]
-    for variables in ("", f"{URL}KVORUM_UNDO_WINDOW_S=5\nKVORUM_EVICTION_RULES="):
+    for variables in ("", f"{URL}KVORUM_UNDO_WINDOW_S=5\nKVORUM_EVICTION_RULES=\nKVORUM_STORE__EVICTION=lru"):
         services = included(variables, **KEYS)
         assert settings(services, "AWS_", *shared) == settings(checkout(variables, **KEYS), "AWS_", *shared)
         assert (settings(services, *KEYS) == KEYS) == bool(variables)

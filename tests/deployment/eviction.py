@@ -5,6 +5,7 @@ python eviction.py chart|compose
 
 import json
 import os
+import re
 import subprocess
 import sys
 import tempfile
@@ -13,12 +14,13 @@ import tomllib
 import yaml
 
 import api_server
-from chart import CHART, NAMESPACE, ROOT, SOUND, containers_of, helm, pods_of, render
-from chart_shards import OLD_IMAGE
+from chart import CHART, NAMESPACE, ROOT, SOUND, HelmError, containers_of, helm, pods_of, render
+from chart_shards import OLD_IMAGE, followed, followed_key
 
 RULES, REDELIVER = "KVORUM_EVICTION_RULES", "KVORUM_REDELIVER_POPS"
 PREFIXES = "KVORUM_REDELIVER_PREFIXES"
 ANNOUNCE = "KVORUM_ANNOUNCE_CLUSTER"
+POLICY = "KVORUM_STORE__EVICTION"
 DEFAULTS = yaml.safe_load((CHART / "values.yaml").read_text())["store"]["evictionRules"]
 
 
@@ -53,6 +55,42 @@ def check_rules():
     for none in (release(evictionRules=[]), release(evictionRules=None), release("--set", "store.evictionRules={}")):
         assert variable(none, RULES) == ""
     assert commands(release("--is-upgrade", evictionRules=own)) == commands(release("--is-upgrade", evictionRules=[]))
+
+
+def check_classes():
+    """Goal: a cache never evicts a known job or lock, but it evicts their results."""
+    prefixes = {rule.partition("prefix=")[2]: rule.split()[0] for rule in DEFAULTS if "prefix=" in rule}
+
+    def class_of(key):
+        return prefixes.get(max(filter(key.startswith, prefixes), key=len, default=None))
+
+    kept = "queue:default celery celery-taskset-meta-1.j unacked unacked_mutex bull:mail:id rq:job:1 lock:a"
+    assert set(map(class_of, kept.split())) == {"never"}
+    assert class_of("celery-task-meta-1") == class_of("rq:results:1") == "normal"
+    assert "last collections" in DEFAULTS
+
+
+def check_no_policy():
+    """Goal: by default, no file, job or test of any shard names a policy."""
+    for values in ({}, {"image": OLD_IMAGE}, {"store": {"eviction": None}}):
+        for flags in ((), ("--is-upgrade",)):
+            objects = render(SOUND | {"shards": 2} | values, *flags)
+            assert not re.search(r"eviction ?=|EVICTION\b", json.dumps(list(objects.values()))), (values, flags)
+
+
+def check_files_by_version():
+    """Goal: only an image of 0.6 has the file of chart 0.6.0, and that file never loses its policy."""
+    plain, pinned = render(SOUND), render(SOUND | {"image": {"tag": "0.6.0"}})
+    assert "settings.toml" not in plain["ConfigMap", "kvorum"]["data"]
+    assert followed_key(plain) not in pinned["ConfigMap", "kvorum"]["data"]
+    assert (followed_key(pinned), followed(pinned)["eviction"]) == ("settings.toml", "lru")
+    assert "store.eviction=lru" in online("install", image={"tag": "0.6.0"}, store={"eviction": "noeviction"})
+    try:
+        online("install", image={"tag": "0.6.0"})
+    except HelmError as error:
+        assert "set store.eviction" in str(error)
+    else:
+        raise AssertionError("a new cluster would evict without a named policy")
 
 
 def check_redelivery():
@@ -127,12 +165,22 @@ def check_size_warnings():
         assert "WARNING" not in online("install", **values).split("NOTES:")[1]
 
 
-def composed(variables, service="kvorum-1"):
+def composed(variables, service="kvorum-1", command=("docker", "compose")):
     """The environment of a service, when the shell has these variables."""
-    shell = {name: value for name, value in os.environ.items() if name not in (RULES, REDELIVER, PREFIXES)}
-    command = ["docker", "compose", "--profile", "*", "config", "--format", "json"]
+    shell = {name: value for name, value in os.environ.items() if name not in (RULES, REDELIVER, PREFIXES, POLICY)}
+    command = [*command, "--profile", "*", "config", "--format", "json"]
     config = json.loads(subprocess.check_output(command, cwd=ROOT, env=shell | variables))
     return config["services"][service]["environment"]
+
+
+def check_policy():
+    """Goal: only the variable names a policy, for both shards and on three hosts. The trial is always a cache."""
+    host = {"KVORUM_HOST": "10.0.0.1", "KVORUM_SEEDS": "10.0.0.1:7000"}
+    for variables in ({}, {"COMPOSE_PROFILES": "load"}, {POLICY: "lfu"}):
+        nodes = [composed(variables), composed(variables, "shard1-1")]
+        nodes.append(composed(variables | host, "kvorum", ("docker", "compose", "--file", "docker/host.yaml")))
+        assert [node[POLICY] for node in nodes] == [variables.get(POLICY, "")] * 3
+        assert composed(variables, command=["docker/trial"])[POLICY] == "lru"
 
 
 def check_compose():
@@ -149,9 +197,9 @@ def check_compose():
 CHECKS = {
     "chart": [
         check_rules, check_redelivery, check_announcement, check_prefixes, check_running_nodes,
-        check_reinstall, check_size_warnings,
+        check_reinstall, check_size_warnings, check_classes, check_no_policy, check_files_by_version,
     ],
-    "compose": [check_compose],
+    "compose": [check_compose, check_policy],
 }
 
 if __name__ == "__main__":

@@ -20,6 +20,9 @@
 {{- if and (eq $replicas 0) (eq $values.persistence.retentionPolicy.whenScaled "Delete") -}}
 {{- fail "replicaCount is 0: set persistence.retentionPolicy.whenScaled=Retain first, or the volumes of all nodes are deleted" -}}
 {{- end -}}
+{{- if and (include "kvorum.hasEvictingImage" .) (not $values.store.eviction) .Release.IsInstall (include "kvorum.hasCluster" .) -}}
+{{- fail (printf "image.tag is %v, which evicts keys by default: set store.eviction to noeviction, or to lru for a cache" $values.image.tag) -}}
+{{- end -}}
 {{- if and $values.clusterSecret.existingSecret (eq (toString $values.clusterSecret.generate) "true") -}}
 {{- fail "clusterSecret: set either existingSecret or generate, not both" -}}
 {{- end -}}
@@ -153,7 +156,7 @@ WARNING: persistence.size is {{ .Values.persistence.size }}, but a full node tak
 
 {{/* Refuses settings in `config` that the chart sets too: the chart would silently override them. */}}
 {{- define "kvorum.checkConfig" -}}
-{{- $taken := merge (include "kvorum.settings" . | fromYaml) (include "kvorum.firstSettings" . | fromYaml) (dict "cluster" (dict "role" "") "peer" (dict "advertise" "") "resp" (dict "cluster_listen" "") "store" (dict "announce_cluster" "" "eviction_rules" "" "redeliver_pops" "" "redeliver_prefixes" "")) -}}
+{{- $taken := merge (include "kvorum.settings" . | fromYaml) (include "kvorum.firstSettings" . | fromYaml) (dict "cluster" (dict "role" "") "peer" (dict "advertise" "") "resp" (dict "cluster_listen" "") "store" (dict "announce_cluster" "" "eviction" "" "eviction_rules" "" "redeliver_pops" "" "redeliver_prefixes" "")) -}}
 {{- $_ := set $taken "backup" (dict "url" "" "interval_s" "" "keep" "" "keep_days" "") -}}
 {{- range $section, $keys := .Values.config -}}
 {{- range $key, $_ := $keys -}}

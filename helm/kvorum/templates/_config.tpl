@@ -94,9 +94,24 @@ store:
   {{- include "kvorum.limits" . | nindent 2 }}
 {{- end -}}
 
-{{/* The settings of one shard. The policy has the name that an older image accepts too. */}}
+{{/*
+The key of the file that the nodes follow. A node of 0.6 forgets a line that leaves its file, and overrides an admin's policy when
+a rollback brings that line back. So it must never read a file without a policy. A missing file changes nothing.
+*/}}
+{{- define "kvorum.settingsKey" -}}
+{{ include "kvorum.hasEvictingImage" . | empty | ternary "store.toml" "settings.toml" }}
+{{- end -}}
+
+{{/* The policy, if there is one, under the name that an older image accepts too. An image of 0.6 keeps the default of its chart. */}}
+{{- define "kvorum.policy" -}}
+{{- .Values.store.eviction | default (include "kvorum.hasEvictingImage" . | empty | ternary "" "lru") | replace "allkeys-l" "l" -}}
+{{- end -}}
+
+{{/* The settings of one shard. */}}
 {{- define "kvorum.limits" -}}
-eviction: {{ get (dict "allkeys-lru" "lru" "allkeys-lfu" "lfu") .Values.store.eviction | default .Values.store.eviction }}
+{{- with include "kvorum.policy" . }}
+eviction: {{ . }}
+{{- end }}
 max_bytes: {{ include "kvorum.bytes" .Values.store.maxBytes }}
 max_keys: {{ .Values.store.maxKeys | int64 }}
 {{- with .Values.store.maxValueBytes }}

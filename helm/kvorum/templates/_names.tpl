@@ -71,6 +71,11 @@ app.kubernetes.io/component: {{ . }}
 {{- if regexMatch "^v?0\\.[1-5]($|[^0-9])" (toString .Values.image.tag) }}true{{ end -}}
 {{- end -}}
 
+{{/* Not empty if the tag names 0.6, which evicts by default. */}}
+{{- define "kvorum.hasEvictingImage" -}}
+{{- if regexMatch "^v?0\\.6($|[^0-9])" (toString .Values.image.tag) }}true{{ end -}}
+{{- end -}}
+
 {{- define "kvorum.image" -}}
 {{- $global := .Values.global | default dict -}}
 {{- $parts := compact (list ($global.imageRegistry | default .Values.image.registry) .Values.image.repository) -}}

@@ -124,7 +124,7 @@ spec:
             - {name: KVORUM_CONFIG, value: /etc/kvorum/kvorum.toml}
             - {name: KVORUM_PEER__ADVERTISE, value: "$(POD_NAME).{{ include "kvorum.peerDomain" $root }}:7000"}
             {{- /* An older image ignores the following variables, but would reject their settings in the file. */}}
-            - {name: KVORUM_SETTINGS_FILE, value: /etc/kvorum/settings.toml}
+            - {name: KVORUM_SETTINGS_FILE, value: /etc/kvorum/{{ include "kvorum.settingsKey" $root }}}
             - {name: KVORUM_FOLLOW_ADMIN_PASSWORD, value: "{{ $hasAdmin | empty | not }}"}
             - {name: KVORUM_QUORUM_WAIT_S, value: "{{ sub $grace $stopSeconds | max 0 }}"}
             - {name: KVORUM_DEPLOYMENT, value: {{ include "kvorum.deployment" $root }}}

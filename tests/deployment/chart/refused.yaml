@@ -45,6 +45,7 @@
 - {values: {store: {evictionRules: [never database=16]}}, says: "/store/evictionRules/0"}
 - {values: {store: {evictionRules: ["last prefix=a,b"]}}, says: "/store/evictionRules/0"}
 - {values: {store: {redeliverPops: maybe}}, says: "/store/redeliverPops"}
+- {values: {config: {store: {eviction: lru}}}, says: "config.store.eviction: the chart sets"}
 - {values: {config: {store: {eviction_rules: last collections}}}, says: "config.store.eviction_rules: the chart sets"}
 - {values: {store: {maxBytes: 129MiB}, resources: {limits: {memory: 256Mi}}}, says: "set at least 258Mi"}
 - {values: {auth: {password: long enough}}, says: "auth: set either existingSecret or password, not both"}

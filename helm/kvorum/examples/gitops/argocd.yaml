@@ -22,6 +22,8 @@ spec:
           existingSecret: kvorum-admin-password
         store:
           maxBytes: 512MiB
+          # A full store rejects writes. `lru` makes it a cache.
+          eviction: noeviction
   destination:
     server: https://kubernetes.default.svc
     namespace: kvorum

@@ -32,3 +32,5 @@ spec:
       repository: registry.example.com/kvorum
     store:
       maxBytes: 512MiB
+      # A full store rejects writes. `lru` makes it a cache.
+      eviction: noeviction
