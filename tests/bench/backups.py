@@ -56,6 +56,7 @@ def await_backup(node, count):
 def measure(directory, endpoint, megabytes):
     url, port = f"s3://bench/{megabytes}", rig.free_port()
     settings = KEYS | {"AWS_ENDPOINT_URL": endpoint, "AWS_ENDPOINT_URL_S3": endpoint, "KVORUM_STORE__MAX_BYTES": "4GiB"}
+    settings["KVORUM_STORE__EVICTION"] = "noeviction"
     settings |= {"KVORUM_LOG__LEVEL": "info", "KVORUM_LOG__FORMAT": "json", "KVORUM_BACKUP__KEEP": "1"}
     with rig.Kvorum(directory, **settings, KVORUM_RESP__LISTEN=f"127.0.0.1:{port}") as node:
         rig.fill(

@@ -969,4 +969,4 @@ def pictures(pages, cluster):
     page.screenshot(path=PICTURES / "swagger.png")
 
 
-pictures.settings = {"store.max_bytes": "2MiB"}
+pictures.settings = {"store.max_bytes": "2MiB", "store.eviction": "lru"}

@@ -42,7 +42,7 @@ def save_picture(page, name):
 
 def check_tree(browser, page, client):
     """Goal: the tree counts the keys that are left after evictions, and only those that the user may read."""
-    admin("cluster settings --max-bytes 16MiB")
+    admin("cluster settings --eviction lru --max-bytes 16MiB")
     for n in range(300):
         client.set(f"cache:{n}", b"v" * 65536, ex=3600)
     client.mset({f"cart:{n}": n for n in range(60)})

@@ -92,7 +92,8 @@ def check_cluster(stack):
     stack.callback(shell, f"docker network rm {NAME}")
     peers = [f"{NAME}-{n}:7000" for n in range(3)]
     settings = f"""cluster.seeds={",".join(peers)} peer.listen=0.0.0.0:7000 cluster.secret_file=/tmp/secret
-        resp.listen=0.0.0.0:6379 auth.allow_anonymous=true store.max_bytes=192MiB data.dir=/data/node"""
+        resp.listen=0.0.0.0:6379 auth.allow_anonymous=true store.max_bytes=192MiB store.eviction=lru
+        data.dir=/data/node"""
     serve = f"echo {os.urandom(32).hex()} >/tmp/secret; exec kvorum serve --set {' --set '.join(settings.split())}"
     options = f"--network {NAME} --entrypoint sh"
     nodes = [Container(stack, n, 256, options, f"-c '{serve} --set peer.advertise={peers[n]}'") for n in range(3)]

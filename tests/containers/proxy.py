@@ -239,11 +239,18 @@ def check_five_nodes(token):
 
 
 def check_eviction(token):
-    """Goal: the store evicts by default, and the manual's command turns that off."""
-    client = connect(token)
-    assert client.config_get("maxmemory*")["maxmemory-policy"] == "allkeys-lru"
-    shell(manual("noeviction", "guide/size"))
-    eventually("the new policy", lambda: client.config_get("maxmemory*")["maxmemory-policy"] == "noeviction")
+    """Goal: nothing is evicted by default. One variable makes the cluster a cache, and a command ends that."""
+
+    def policy():
+        return connect(token).config_get("maxmemory*")["maxmemory-policy"]
+
+    assert policy() == "noeviction"
+    shell("KVORUM_STORE__EVICTION=lru docker compose up -d --wait")
+    eventually("a cache", lambda: policy() == "allkeys-lru")
+    shell("docker compose up -d --wait")
+    assert policy() == "allkeys-lru"
+    admin("cluster settings --eviction noeviction")
+    eventually("the new policy", lambda: policy() == "noeviction")
 
 
 def check_tls(token):

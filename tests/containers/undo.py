@@ -30,7 +30,7 @@ def last_flush(service="undo"):
 
 def check_full_store(client):
     """Goal: old jobs return once and run first. The cache fills the remaining room, and evicts no newer key."""
-    admin("cluster settings --max-bytes 16MiB")
+    admin("cluster settings --eviction lru --max-bytes 16MiB")
     client.lpush("queue", *JOBS)
     cache = [f"cache:{n}" for n in range(300)]
     for key in cache:

@@ -63,8 +63,8 @@ def test_maintenance(manual, release):
     assert re.search(r"Then upgrade with (.*?)\. ", notes)[1] in end
     manual.shell(end)
     release.await_whole(3)
-    manual.shell("helm upgrade kvorum helm/kvorum --reuse-values --set store.eviction=noeviction")
-    release.await_settings(eviction="noeviction")
+    manual.shell("helm upgrade kvorum helm/kvorum --reuse-values --set store.eviction=lru")
+    release.await_settings(eviction="lru")
 
 
 def test_a_restore_of_a_wrong_file(manual, release):

@@ -64,8 +64,8 @@ def test_settings_reach_a_running_cluster(release, step):
     """Goal: a changed limit reaches the running cluster, and restarts nobody."""
     before = release.uids()
     with step("change the limits"):
-        release.upgrade(store={"maxBytes": "256MiB", "eviction": "noeviction"})
-        release.await_settings(max_bytes=256 << 20, eviction="noeviction")
+        release.upgrade(store={"maxBytes": "256MiB", "eviction": "lru"})
+        release.await_settings(max_bytes=256 << 20, eviction="lru")
     assert release.uids() == before
 
 

@@ -28,7 +28,8 @@ LOOP_S = 30
 
 class Cache(Nodes):
     def __init__(self, directory):
-        Cluster.__init__(self, directory, **{"store.max_bytes": STORE_BYTES, "runtime.memory_bytes": CONTAINER_BYTES})
+        settings = {"store.max_bytes": STORE_BYTES, "store.eviction": "lru", "runtime.memory_bytes": CONTAINER_BYTES}
+        Cluster.__init__(self, directory, **settings)
         self.store_bytes = STORE_BYTES
         self.lead = self.term = self.peak_bytes = 0
 

@@ -144,6 +144,7 @@ def main():
     binary = options.kvorum or rig.build_kvorum()
     subprocess.run([rig.ROOT / "tests/containers/image", binary], check=True, stdout=sys.stderr)
     os.environ["KVORUM_IMAGE"] = "kvorum:test"
+    project.ENVIRONMENT["KVORUM_STORE__EVICTION"] = "lru"
     with project.running() as token:
         if options.mib:
             project.admin(f"cluster settings --max-bytes {options.mib}MiB")

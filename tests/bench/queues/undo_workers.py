@@ -88,7 +88,7 @@ def main():
         subprocess.run([rig.ROOT / "tests/containers/image", binary], check=True, stdout=sys.stderr)
         os.environ["KVORUM_IMAGE"] = "kvorum:test"
     with project.running() as token, tempfile.TemporaryDirectory(dir=options.dir) as directory:
-        project.admin(f"cluster settings --max-bytes {options.mib}MiB")
+        project.admin(f"cluster settings --eviction lru --max-bytes {options.mib}MiB")
         queues = Queues(directory, f"redis://:{token}@127.0.0.1:{project.REDIS_PORT}", options.jobs)
         trial(queues, options.mib * MIB, token)
         results = {name: runs(queues, name) for name in WORKERS}
