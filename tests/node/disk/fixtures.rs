@@ -1,6 +1,7 @@
-//! Data directories and backups of earlier releases open whole. `tests/fixtures/record.py` made them.
+//! Data directories and backups of earlier releases open whole. The scripts in `tests/fixtures` made them.
 
 use std::collections::BTreeSet;
+use std::net::UdpSocket;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -9,10 +10,12 @@ use kvorum::model::Level;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
+use crate::harness::cluster::await_ready;
 use crate::harness::http::Connection;
 use crate::harness::link::Link;
 use crate::harness::ports::reserve;
 use crate::harness::series::series;
+use crate::harness::shards::at_rest;
 use crate::harness::{Node, eventually, program, wait_for_value};
 use crate::redis_server::server::Server;
 
@@ -63,18 +66,25 @@ const JSON: [(&str, &str); 1] = [("Content-Type", "application/json")];
 
 const RESP: [(&str, &str); 1] = [("resp.listen", "127.0.0.1:0")];
 
-struct Fixture {
-    directory: TempDir,
+pub(super) struct Fixture {
+    pub(super) directory: TempDir,
     expected: Value,
 }
 
 impl Fixture {
-    fn unpack(name: &str) -> Fixture {
+    pub(super) fn unpack(name: &str) -> Fixture {
         let archive = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/fixtures/{name}.tar.gz"));
         let directory = tempfile::tempdir().expect("a directory");
         let status = Command::new("tar").arg("-xzf").arg(archive).current_dir(&directory).status();
         assert!(status.expect("tar runs").success(), "{name} cannot be unpacked");
         Fixture { expected: read_json(&directory.path().join("expected.json")), directory }
+    }
+
+    /// One of the clusters in an archive of `record_levels.py`, and its folder.
+    fn cluster(name: &str, folder: &str) -> (Fixture, PathBuf) {
+        let Fixture { directory, mut expected } = Fixture::unpack(name);
+        let path = directory.path().join(folder);
+        (Fixture { directory, expected: expected[folder].take() }, path)
     }
 
     /// Checks users, settings and keys. Returns a connection that is logged in.
@@ -120,7 +130,7 @@ fn newest_first<T, const N: usize>(archives: [T; N]) -> impl Iterator<Item = T> 
     series(archives.into_iter().rev())
 }
 
-fn read_json(path: &Path) -> Value {
+pub(super) fn read_json(path: &Path) -> Value {
     serde_json::from_slice(&std::fs::read(path).expect("a file of the archive")).expect("JSON")
 }
 
@@ -133,6 +143,16 @@ fn check_replies(link: &mut Link, expected: &Value) {
     let ask = |command| link.ask(&text(command).split(' ').collect::<Vec<_>>());
     let replies: Vec<u8> = expected["commands"].as_array().expect("a list").iter().flat_map(ask).collect();
     assert!(replies == text(&expected["replies"]).as_bytes(), "the collections differ");
+}
+
+/// Reserves the recorded addresses, by which the nodes know each other.
+fn reserve_peers<const N: usize>(expected: &Value) -> ([&str; N], [UdpSocket; N]) {
+    let peers = std::array::from_fn(|n| text(&expected["peers"][n]));
+    (peers, peers.map(|peer| eventually(peer, || reserve(peer.parse().expect("an address")))))
+}
+
+fn start_shard(data: &Path, peer: &str) -> Node {
+    Node::start_with(data, &[RESP[0], ("peer.listen", peer), ("cluster.seeds", peer)])
 }
 
 fn raise_level(data: &Path) {
@@ -182,14 +202,9 @@ fn shards_of_a_release_open_and_upgrade() {
         let fixture = Fixture::unpack(archive);
         let directory = fixture.directory.path().join("shards");
         let expected = read_json(&directory.join("expected.json"));
-        // The shards know each other by their recorded addresses.
-        let peers = [0, 1].map(|n| text(&expected["peers"][n]));
-        let _locks = peers.map(|peer| eventually(peer, || reserve(peer.parse().expect("an address"))));
+        let (peers, _locks) = reserve_peers::<2>(&expected);
         for state in ["killed", "stopped"] {
-            let start = |n: usize| {
-                let settings = [RESP[0], ("peer.listen", peers[n]), ("cluster.seeds", peers[n])];
-                Node::start_with(&directory.join(state).join(n.to_string()), &settings)
-            };
+            let start = |n: usize| start_shard(&directory.join(state).join(n.to_string()), peers[n]);
             let mut nodes = [0, 1].map(start);
             check_shards(&mut nodes, &expected);
             for node in nodes {
@@ -222,6 +237,65 @@ fn check_shards(nodes: &mut [Node; 2], expected: &Value) {
             });
         }
         check_replies(&mut Link::to_node(node), expected);
+    }
+}
+
+/// Goal: any quorum of three directories serves all data at each member. Member 2 lacks the later writes, and only
+/// member 0 has a snapshot.
+#[test]
+fn three_members_of_every_level_open_and_so_do_two() {
+    for level in series(1..=9) {
+        for members in [&[0, 1, 2][..], &[0, 2], &[1, 2]] {
+            let (fixture, folder) = Fixture::cluster("members-fad60e6c", &format!("level-{level}"));
+            let (peers, _locks) = reserve_peers::<3>(&fixture.expected);
+            let seeds = peers.join(",");
+            let start = |n: usize| {
+                let settings = [RESP[0], ("peer.listen", peers[n]), ("cluster.seeds", &seeds)];
+                Node::start_with(&folder.join(n.to_string()), &settings)
+            };
+            let mut nodes: Vec<Node> = std::thread::scope(|scope| {
+                let starting = Vec::from_iter(members.iter().map(|&n| scope.spawn(move || start(n))));
+                starting.into_iter().map(|node| node.join().expect("it starts")).collect()
+            });
+            nodes.iter().for_each(await_ready);
+            let mut connections = Vec::from_iter(nodes.iter_mut().map(|node| fixture.check(node, 0)));
+            for (connection, n) in connections.iter_mut().zip(members) {
+                assert_eq!(connection.send("PUT", &format!("/v1/kv/new:{n}"), &[], b"v").status, 201);
+                let view = connection.send("GET", "/v1/cluster", &[], b"").json();
+                assert_eq!(view["cluster"], fixture.expected["cluster"]);
+                assert_eq!(view["level"], level);
+            }
+        }
+    }
+}
+
+/// Goal: two shards that were killed in the middle of a move finish it, and both serve all keys.
+#[test]
+fn half_done_moves_finish() {
+    for name in series(["frozen-4", "committed-5", "copying-8", "frozen-9", "committed-9"]) {
+        let (fixture, folder) = Fixture::cluster("moves-fad60e6c", name);
+        let (peers, _locks) = reserve_peers::<2>(&fixture.expected);
+        let mut nodes = [0, 1].map(|n| start_shard(&folder.join(n.to_string()), peers[n]));
+        nodes.iter().for_each(await_ready);
+        // Each shard has the same keys under another tag.
+        wait_for_value("both shards have half of the keys", true, || {
+            let shards = &at_rest(&nodes[0])["shards"];
+            shards[1]["keys"].as_u64() > Some(0) && shards[0]["keys"] == shards[1]["keys"]
+        });
+        nodes.iter_mut().for_each(|node| check_replies(&mut Link::to_node(node), &fixture.expected));
+    }
+}
+
+/// Goal: a cluster that never named a policy has evicted under `lru`. It opens with the keys that were left, and keeps
+/// that policy.
+#[test]
+fn caches_without_a_named_policy_open() {
+    let fixture = Fixture::unpack("rules-fad60e6c");
+    for (name, expected) in fixture.expected.as_object().expect("the clusters") {
+        let mut node = Node::start_with(&fixture.directory.path().join(name).join("0"), &RESP);
+        check_replies(&mut Link::to_node(&mut node), expected);
+        assert_eq!(node.get("/v1/stats").json()["evictions"], expected["evictions"], "{name}");
+        assert_eq!(node.get("/v1/cluster/settings").json()["eviction"], "lru", "{name}");
     }
 }
 

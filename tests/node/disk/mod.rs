@@ -5,3 +5,4 @@ mod data_dir;
 mod fixtures;
 mod history;
 mod kill9;
+mod replay;
