@@ -59,9 +59,6 @@ const DEPLOYED_ARCHIVES: [&str; 6] = [
     "level-9-0.6.0",
 ];
 
-/// The amount that a restore adds to every version.
-const RESTORE_OFFSET: u64 = 1 << 32;
-
 const JSON: [(&str, &str); 1] = [("Content-Type", "application/json")];
 
 const RESP: [(&str, &str); 1] = [("resp.listen", "127.0.0.1:0")];
@@ -188,10 +185,18 @@ fn data_directories_of_every_level_open_and_upgrade() {
 fn backups_of_every_level_restore() {
     for (archive, _) in newest_first(ARCHIVES) {
         let fixture = Fixture::unpack(archive);
-        let restored =
-            program(&["restore", "backup", "--data-dir", "new"]).current_dir(&fixture.directory).output();
-        assert!(restored.as_ref().is_ok_and(|output| output.status.success()), "{restored:?}");
-        fixture.check(&mut Node::start_with(&fixture.directory.path().join("new"), &RESP), RESTORE_OFFSET);
+        let revision = |arguments: &[&str]| {
+            let output =
+                program(arguments).arg("--json").current_dir(&fixture.directory).output().expect("it runs");
+            assert!(output.status.success(), "{output:?}");
+            serde_json::from_slice::<Value>(&output.stdout).expect("JSON")["revision"]
+                .as_u64()
+                .expect("a revision")
+        };
+        let offset = revision(&["restore", "backup", "--data-dir", "new"])
+            - revision(&["snapshot", "verify", "backup"]);
+        assert!(offset > 1 << 32, "{archive}: {offset}");
+        fixture.check(&mut Node::start_with(&fixture.directory.path().join("new"), &RESP), offset);
     }
 }
 
