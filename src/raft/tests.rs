@@ -50,8 +50,13 @@ impl StoreBuilder<TypeConfig, LogStore, StateMachine, TempDir> for OnDisk {
             (crate::model::Level::LATEST, 4_096),
         );
         let folder = Folder::open(disk, &directory.path().join("snapshots")).expect("a new folder");
-        let retention =
-            super::apply::Retention::new(folder, log.clone(), Default::default(), Default::default());
+        let retention = super::apply::Retention::new(
+            folder,
+            log.clone(),
+            Default::default(),
+            Default::default(),
+            Arc::default(),
+        );
         let snapshots = Snapshots::new(retention, CLUSTER, None).expect("no snapshot to read");
         let machine = StateMachine::new(Arc::new(replica), snapshots, Arc::new(Cooperative));
         Ok((directory, LogStore::new(log, pending), machine))

@@ -155,7 +155,15 @@ impl Sizing {
         self.usable_disk_bytes() / 4
     }
 
-    /// The maximum number of its entries.
+    /// The same for the states before flushes, if they could take `space_bytes`. Nobody has planned the disk for them, so they
+    /// leave half of that. On a tmpfs without a window, they stay within the log that [`Sizing::store_within`] counts.
+    pub(crate) fn flush_bytes(&self, space_bytes: u64) -> u64 {
+        let is_unplanned = self.is_on_tmpfs && !self.has_undo_window;
+        let bytes = if is_unplanned { 2 * self.log_share().min(BASE_EVERY_BYTES) } else { self.undo_bytes() };
+        bytes.min(space_bytes / 2).max(1)
+    }
+
+    /// The maximum number of entries in either.
     pub(crate) fn undo_entries(free_memory_bytes: u64) -> u64 {
         (free_memory_bytes / 4).min(MAX_UNDO_INDEX_BYTES) / INDEX_ENTRY_BYTES
     }

@@ -11,6 +11,7 @@ mod applied_index;
 mod blocked;
 mod entry;
 mod feed;
+mod flushes;
 mod foreign;
 mod lru_sample;
 mod memory_limit;

@@ -1,7 +1,9 @@
 //! Readings of the store after each entry, which need no lock: every Redis command reads a parameter.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering::Relaxed};
 
+use super::flushes::Flushes;
 use crate::model::Parameter;
 use crate::store::Store;
 
@@ -18,8 +20,7 @@ pub(crate) struct Readings {
     max_bytes: AtomicU64,
     is_cache: AtomicBool,
     side_bytes: AtomicU64,
-    /// The index of the last entry that has flushed keys.
-    pub(crate) flush_index: AtomicU64,
+    pub(crate) flushes: Arc<Flushes>,
 }
 
 impl Readings {

@@ -388,7 +388,7 @@ impl Replica {
         debug_assert!(store.now() >= self.now(), "cluster time never goes back");
         self.removals.note(effects, noted, store.now());
         if effects.changes.cleared > 0 {
-            self.readings.flush_index.store(effects.position(), Ordering::Relaxed);
+            self.readings.flushes.note(effects.position(), store.now());
         }
         self.checkpoints.note(effects.position(), || store.state_hash());
         self.note(store);

@@ -1,12 +1,15 @@
 //! [`Retention`]: decides which snapshots and how much log a node keeps.
 //!
 //! The two newest snapshots always stay. For the undo window, an older one stays with all log after it. Some of those in
-//! between stay too, and replace it as the window moves on.
+//! between stay too, and replace it as the window moves on. So does the last snapshot before each flush of the last hour.
 
+use std::ops::Range;
+use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
 
+use super::flushes::{Flushes, HOLD_MS, UNDO_TIME};
 use crate::model::Timestamp;
 use crate::raft::UndoWindow;
 use crate::raft::log::GroupLog;
@@ -27,11 +30,27 @@ pub(crate) struct Base {
     bytes: u64,
 }
 
+/// The indexes of the states that a node keeps.
+pub(crate) struct Kept {
+    /// The snapshot that replaces the newest if that is damaged.
+    pub(crate) fallback: Option<u64>,
+    /// The oldest state of the undo window, or before a recent flush.
+    undo: Option<u64>,
+}
+
+impl Kept {
+    /// The part of a purge up to `index` that undo allows. `None` if undo replays the log from its start.
+    pub(crate) fn limit_purge(&self, index: u64) -> Option<u64> {
+        self.undo.map_or(Some(index), |undo| (undo > 0).then(|| undo.min(index)))
+    }
+}
+
 pub(crate) struct Retention {
     folder: Folder,
     log: GroupLog,
     window: UndoWindow,
     sizing: Sizing,
+    flushes: Arc<Flushes>,
     /// The snapshots on disk, oldest first.
     snapshots: Mutex<Vec<Base>>,
     /// Held while files are removed.
@@ -39,9 +58,15 @@ pub(crate) struct Retention {
 }
 
 impl Retention {
-    pub(crate) fn new(folder: Folder, log: GroupLog, window: UndoWindow, sizing: Sizing) -> Retention {
+    pub(crate) fn new(
+        folder: Folder,
+        log: GroupLog,
+        window: UndoWindow,
+        sizing: Sizing,
+        flushes: Arc<Flushes>,
+    ) -> Retention {
         let snapshots = Mutex::new(list(&folder).unwrap_or_default());
-        Retention { folder, log, window, sizing, snapshots, removing: Mutex::default() }
+        Retention { folder, log, window, sizing, flushes, snapshots, removing: Mutex::default() }
     }
 
     pub(super) fn folder(&self) -> &Folder {
@@ -58,23 +83,53 @@ impl Retention {
         self.snapshots.lock().iter().rev().skip(1).map(|base| base.bytes).sum()
     }
 
-    /// Removes the snapshots that are no longer needed. Returns the index up to which the log may be purged. Blocks.
-    pub(super) fn trim(&self, free_memory_bytes: u64) -> Result<Option<u64>, Error> {
+    /// The entries that may hold a recent flush, and that a start does not replay. `None` if the window covers them anyway.
+    pub(crate) fn unsearched(&self) -> Option<Range<u64>> {
+        let bases = self.bases();
+        let newest = bases.last().filter(|_| self.window.span < UNDO_TIME)?;
+        let first = bases.iter().rfind(|base| newest.at.millis_since(base.at) >= HOLD_MS).or(bases.first())?;
+        Some(first.index + 1..newest.index + 1)
+    }
+
+    /// Removes the snapshots that are no longer needed. Blocks.
+    pub(super) fn trim(&self, free_memory_bytes: u64) -> Result<Kept, Error> {
         let _removing = self.removing.lock();
         self.refresh()?;
-        let limits = [self.sizing.on_disk(self.log.disk_bytes()).undo_bytes(), self.window.max_bytes];
-        let disk_bytes = limits.into_iter().filter(|bytes| *bytes > 0).min().unwrap_or(u64::MAX);
+        let bases = self.bases();
+        let sizing = self.sizing.on_disk(self.log.disk_bytes());
         let max_entries = Sizing::undo_entries(free_memory_bytes);
         let last = self.log.state().last.map_or(0, |id| id.index);
-        let spared = choose(&self.bases(), self.window.span, |index, snapshot_bytes| {
-            let log_bytes = disk_bytes.checked_sub(snapshot_bytes);
-            last.saturating_sub(index) <= max_entries
-                && log_bytes.is_some_and(|bytes| self.log.index_behind(bytes) <= Some(index))
-        });
+        let fits = |chosen: &[Base], disk_bytes: u64| {
+            let limits = [disk_bytes, self.window.max_bytes].into_iter().filter(|bytes| *bytes > 0);
+            let snapshot_bytes = chosen.iter().map(|base| base.bytes).sum();
+            let log_bytes = limits.min().unwrap_or(u64::MAX).checked_sub(snapshot_bytes);
+            let first = chosen.iter().map(|base| base.index).min().unwrap_or(last);
+            last.saturating_sub(first) <= max_entries
+                && log_bytes.is_some_and(|bytes| self.log.index_behind(bytes) <= Some(first))
+        };
+        let mut held = self.before_flushes(&bases);
+        while !held.is_empty()
+            && !fits(&held, sizing.flush_bytes(self.log.space_bytes().saturating_add(self.older_bytes())))
+        {
+            held.remove(0);
+        }
+        let with_held = |chosen: &[Base]| -> Vec<Base> {
+            bases.iter().copied().filter(|base| chosen.contains(base) || held.contains(base)).collect()
+        };
+        let window = choose(&bases, self.window.span, |chosen| fits(&with_held(chosen), sizing.undo_bytes()));
+        let spared: Vec<u64> = with_held(&window).iter().map(|base| base.index).collect();
         let newest = self.folder.retain_with(NEWEST, &spared)?;
         self.refresh()?;
-        let older = newest.get(1).map(|found| found.last_log.index);
-        Ok(older.map(|older| spared.into_iter().fold(older, u64::min)))
+        Ok(Kept { fallback: newest.get(1).map(|found| found.last_log.index), undo: spared.first().copied() })
+    }
+
+    /// The last of `bases` before each recent flush, oldest first.
+    fn before_flushes(&self, bases: &[Base]) -> Vec<Base> {
+        let Some(newest) = bases.last().filter(|_| self.flushes.is_complete()) else { return bases.to_vec() };
+        let before = |flush: u64| bases.iter().copied().rfind(|base| base.index < flush);
+        let mut held: Vec<Base> = self.flushes.recent(newest.at).into_iter().filter_map(before).collect();
+        held.dedup();
+        held
     }
 
     /// Removes all snapshots but the newest whole one. Blocks.
@@ -101,9 +156,8 @@ fn list(folder: &Folder) -> Result<Vec<Base>, Error> {
     Ok(dated.map(|(found, at)| Base { index: found.last_log.index, at, bytes: found.bytes }).collect())
 }
 
-/// The indexes of the bases that cover `window`, or as much of it as `fits` allows. That function gets the first index and
-/// the size of all chosen snapshots.
-fn choose(bases: &[Base], window: Duration, fits: impl Fn(u64, u64) -> bool) -> Vec<u64> {
+/// The bases that cover `window`, or as much of it as `fits` allows.
+fn choose(bases: &[Base], window: Duration, fits: impl Fn(&[Base]) -> bool) -> Vec<Base> {
     let Some(newest) = bases.last().filter(|_| !window.is_zero()) else { return Vec::new() };
     let window_ms = u64::try_from(window.as_millis()).unwrap_or(u64::MAX);
     let wanted = bases.iter().rposition(|base| newest.at.millis_since(base.at) >= window_ms).unwrap_or(0);
@@ -113,8 +167,8 @@ fn choose(bases: &[Base], window: Duration, fits: impl Fn(u64, u64) -> bool) -> 
         let step_ms = newest.at.millis_since(dated.at).min(window_ms) / STEPS;
         let mut chosen = bases[first..].to_vec();
         chosen.dedup_by(|next, kept| next.at.millis_since(kept.at) < step_ms.max(1));
-        if fits(bases[first].index, chosen.iter().map(|base| base.bytes).sum()) {
-            return chosen.iter().map(|base| base.index).collect();
+        if fits(&chosen) {
+            return chosen;
         }
     }
     Vec::new()
@@ -130,8 +184,9 @@ mod tests {
         let (mut shortest, mut longest, mut most) = (u64::MAX, 0, 0);
         for now in 1..2_000 {
             bases.push(Base { index: now, at: Timestamp((1 << 40) + now * 1_000), bytes: 1 });
-            let spared = choose(&bases, Duration::from_secs(window_s), |index, _| now - index <= max_entries);
-            bases.retain(|base| spared.contains(&base.index) || now - base.index < NEWEST as u64);
+            let spared =
+                choose(&bases, Duration::from_secs(window_s), |chosen| now - chosen[0].index <= max_entries);
+            bases.retain(|base| spared.contains(base) || now - base.index < NEWEST as u64);
             most = most.max(bases.len());
             if now > 200 {
                 shortest = shortest.min(now - bases[0].index);

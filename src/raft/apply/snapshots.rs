@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 use tokio::sync::{OwnedMutexGuard, OwnedSemaphorePermit, Semaphore, TryAcquireError};
 
 use super::replica::Replica;
-use super::retention::{Base, Retention};
+use super::retention::{Base, Kept, Retention};
 use super::take_error::TakeError;
 use crate::boxed::spawn_blocking;
 use crate::clock::{Clock, Stopwatch, SystemClock};
@@ -141,14 +141,14 @@ impl Snapshots {
         update(&mut self.0.saves.lock())
     }
 
-    /// Removes the snapshots that are no longer needed. Returns the index up to which the log may be purged.
-    pub(crate) async fn trim(&self) -> Result<Option<u64>, snapshot::Error> {
+    /// Removes the snapshots that are no longer needed.
+    pub(crate) async fn trim(&self) -> Result<Kept, snapshot::Error> {
         let snapshots = self.clone();
         let trimmed = spawn_blocking(move || snapshots.trim_now()).await;
         trimmed.unwrap_or_else(|panic| std::panic::resume_unwind(panic.into_panic()))
     }
 
-    fn trim_now(&self) -> Result<Option<u64>, snapshot::Error> {
+    fn trim_now(&self) -> Result<Kept, snapshot::Error> {
         self.0.retention.trim(self.0.free_memory_bytes.load(Ordering::Relaxed))
     }
 
@@ -178,6 +178,10 @@ impl Snapshots {
     /// Whether the process holds more or less than one whole store.
     pub(crate) fn is_installing(&self) -> bool {
         self.0.is_installing.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn retention(&self) -> &Retention {
+        &self.0.retention
     }
 
     /// The oldest state that can be rebuilt.

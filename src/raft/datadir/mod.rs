@@ -16,7 +16,7 @@ mod time_note;
 pub use lost_quorum::recover;
 pub(crate) use lost_quorum::recover_shard;
 pub use past::replay_log;
-pub(crate) use past::{Moment, Past, PastError, Rebuilt, last_flush};
+pub(crate) use past::{Moment, Past, PastError, Rebuilt, flushes_in};
 pub use recovery::check_files;
 pub(crate) use recovery::{Claimed, Recovered, Recovery, check_identity, claim, recover_node};
 pub(crate) use restore::{Beginning, Created, find_backup, original_cluster, restore_shard};

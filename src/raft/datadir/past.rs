@@ -283,9 +283,9 @@ fn find_flush(index: u64, bytes: &Bytes, staged: &mut Staged) -> Result<Option<F
     Ok((!databases.is_empty()).then_some(Flush { index, at: entry.at, databases }))
 }
 
-/// The index of the last flush in a range of the log of a running node. Blocks.
-pub(crate) fn last_flush(log: &GroupLog, dir: &Path, range: Range<u64>) -> Result<Option<u64>, PastError> {
-    Ok(find_flushes(|range| log.read(range, LOG_READ_BYTES / 8), dir, range)?.last().map(|flush| flush.index))
+/// The flushes in a range of the log of a running node. Blocks.
+pub(crate) fn flushes_in(log: &GroupLog, dir: &Path, range: Range<u64>) -> Result<Vec<Flush>, PastError> {
+    find_flushes(|range| log.read(range, LOG_READ_BYTES / 8), dir, range)
 }
 
 /// `read` returns the first entries of a range of the log in `dir`.

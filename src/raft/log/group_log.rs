@@ -69,6 +69,12 @@ impl GroupLog {
         self.wal.disk_bytes()
     }
 
+    /// The size of the log and the free space beside it. The maximum if the disk is unknown.
+    pub(crate) fn space_bytes(&self) -> u64 {
+        let space = self.wal.disk_space();
+        if space.size_bytes == 0 { u64::MAX } else { space.free_bytes.saturating_add(self.wal.stats().bytes) }
+    }
+
     pub(crate) fn index_behind(&self, keep_bytes: u64) -> Option<u64> {
         self.wal.index_behind(self.group.0, keep_bytes)
     }

@@ -34,8 +34,8 @@ impl Group {
     pub(super) async fn snapshot_and_purge(&self) -> Result<(), AdminError> {
         let _turn = self.policy_turn.write().await;
         let index = self.take_snapshot().await?;
-        let older = self.snapshots.trim().await;
-        let Some(older) = older.map_err(|error| AdminError::Failed(error.to_string()))? else {
+        let kept = self.snapshots.trim().await.map_err(|error| AdminError::Failed(error.to_string()))?;
+        let Some(older) = kept.fallback.and_then(|fallback| kept.limit_purge(fallback)) else {
             return Ok(());
         };
         let sizes = self.disk_sizes();
@@ -64,6 +64,17 @@ impl Group {
             snapshot_bytes: self.snapshots.current().map_or(0, |snapshot| snapshot.snapshot.bytes),
             duration: stopwatch.elapsed(),
         })
+    }
+
+    /// As [`Group::compact`], but leaves the undo window, and the state before a recent flush.
+    pub(super) async fn rewrite_log(&self) -> Result<(), AdminError> {
+        let _turn = self.policy_turn.read().await;
+        self.roll().await?;
+        let index = self.take_snapshot_in_need().await?;
+        let kept = self.snapshots.trim().await.map_err(|error| AdminError::Failed(error.to_string()))?;
+        let Some(upto) = kept.limit_purge(index) else { return Ok(()) };
+        self.purge(upto).await?;
+        self.purged_to(upto).await
     }
 
     /// Starts a new segment, so that a purge can free the present one.

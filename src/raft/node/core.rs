@@ -82,7 +82,8 @@ impl Core {
             let sizes = sizing.memory_sizes(&Load { max_bytes: options.seed.max_bytes, ..Load::default() });
             replica.feed.resize(sizes.feed_bytes, sizes.unread_feed_bytes);
             replica.removals.fit(sizing.removals_bytes(options.seed.max_bytes));
-            let retention = Retention::new(folder, log.clone(), undo_window, sizing);
+            let flushes = Arc::clone(&replica.readings.flushes);
+            let retention = Retention::new(folder, log.clone(), undo_window, sizing, flushes);
             let snapshots = Snapshots::new(retention, cluster, current)
                 .map_err(|error| OpenError::io(host.directory.snapshots(), error))?;
             let roster = roster(options, host, &log, &replica, peers);

@@ -45,7 +45,7 @@ impl Group {
 
     pub(super) fn load(&self) -> Load {
         let readings = &self.replica.readings;
-        let flush_index = readings.flush_index.load(Relaxed);
+        let flush_index = readings.flushes.last_index();
         Load {
             max_bytes: readings.max_bytes(),
             has_flush: self.snapshots.oldest().is_some_and(|oldest| oldest.index < flush_index),
@@ -63,8 +63,11 @@ impl Group {
                 self.snapshots.hurry();
             }
         }
-        let is_too_long =
-            is_due && Some(log_bytes) > sizes.max_log_bytes && !self.snapshots.saves().has_failed;
+        // No snapshot shortens the log during the search for flushes.
+        let is_too_long = is_due
+            && self.replica.readings.flushes.is_complete()
+            && Some(log_bytes) > sizes.max_log_bytes
+            && !self.snapshots.saves().has_failed;
         self.batcher.is_log_too_long.store(is_too_long, Relaxed);
     }
 }

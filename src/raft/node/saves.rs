@@ -57,11 +57,11 @@ impl Saver<'_> {
         Ok(())
     }
 
-    /// Starts a compaction, which first waits for a running snapshot.
+    /// Starts a compaction, which first waits for a running snapshot. With `keeps_undo`, it leaves the log that undo needs.
     ///
     /// # Errors
     /// [`AdminError::Busy`] if the last one that this started has not ended.
-    pub(crate) fn begin_compaction(self) -> Result<(), AdminError> {
+    pub(crate) fn begin_compaction(self, keeps_undo: bool) -> Result<(), AdminError> {
         if self.group.snapshots.update_saves(|saves| std::mem::replace(&mut saves.is_compacting, true)) {
             return Err(AdminError::Busy);
         }
@@ -69,7 +69,7 @@ impl Saver<'_> {
         drop(self.group.host.runtime.spawn(boxed(async move {
             let result = loop {
                 drop(group.snapshots.permit().await);
-                match group.compact().await {
+                match if keeps_undo { group.rewrite_log().await } else { group.compact().await.map(drop) } {
                     Err(AdminError::Busy) => sleep(SECOND).await,
                     result => break result,
                 }

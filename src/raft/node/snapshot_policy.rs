@@ -9,7 +9,7 @@ use super::maintenance::SECOND;
 use crate::boxed::spawn_blocking;
 use crate::clock::ticks;
 use crate::raft::AdminError;
-use crate::raft::datadir::last_flush;
+use crate::raft::datadir::flushes_in;
 use crate::sizing::DiskSizes;
 
 /// Delay after a failed snapshot before the next attempt.
@@ -22,7 +22,7 @@ impl Group {
     /// Takes snapshots by policy, and purges the log behind them.
     pub(super) async fn keep_snapshots(&self) {
         self.snapshots.check_older();
-        self.until_stopped(self.find_earlier_flush()).await;
+        self.until_stopped(self.find_earlier_flushes()).await;
         let mut ticks = ticks(SECOND);
         let mut retry_at = Instant::now();
         let mut shrink_at = Instant::now() + SHRINK_DELAY;
@@ -79,18 +79,18 @@ impl Group {
         timeout(SECOND, self.replica.reached(index + 1)).await.is_ok()
     }
 
-    /// Looks for a flush before the newest snapshot, where the start has replayed nothing.
-    async fn find_earlier_flush(&self) {
-        let Some((oldest, newest)) = self.snapshots.oldest().zip(self.snapshots.index()) else { return };
-        if self.sizer.sizing().has_long_log() {
-            return;
+    /// Looks for flushes before the newest snapshot, where the start has replayed nothing.
+    async fn find_earlier_flushes(&self) {
+        let mut earlier = Vec::new();
+        if let Some(range) = self.snapshots.retention().unsearched().filter(|range| !range.is_empty()) {
+            let log = self.log.clone();
+            let root = self.host.directory.wal();
+            match spawn_blocking(move || flushes_in(&log, &root, range)).await {
+                Ok(Ok(found)) => earlier.extend(found.iter().map(|flush| (flush.index, flush.at))),
+                Ok(Err(error)) => tracing::warn!(%error, "cannot search the log for a flush"),
+                Err(_) => {}
+            }
         }
-        let log = self.log.clone();
-        let root = self.host.directory.wal();
-        match spawn_blocking(move || last_flush(&log, &root, oldest.index + 1..newest + 1)).await {
-            Ok(Ok(index)) => _ = self.replica.readings.flush_index.fetch_max(index.unwrap_or(0), Relaxed),
-            Ok(Err(error)) => tracing::warn!(%error, "cannot search the log for a flush"),
-            Err(_) => {}
-        }
+        self.replica.readings.flushes.complete(earlier);
     }
 }

@@ -30,10 +30,10 @@ impl Backups {
         self.audit.as_admin(caller, "snapshot", "", begin).await
     }
 
-    /// Starts a compaction of this node's log. [`Error::Conflict`] if one is running.
+    /// Starts a compaction of this node's log, which leaves what undo needs. [`Error::Conflict`] if one is running.
     pub(crate) async fn begin_compaction(&self, caller: &Requester) -> Result<(), Error> {
         let begin = async {
-            self.node.saver().begin_compaction().map_err(|error| administration("compaction", error))
+            self.node.saver().begin_compaction(true).map_err(|error| administration("compaction", error))
         };
         self.audit.as_admin(caller, "compact", "", begin).await
     }

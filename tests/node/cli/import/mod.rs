@@ -5,6 +5,7 @@ mod commands;
 pub(crate) mod contents;
 mod copies;
 mod files;
+mod flush_hold;
 mod follow;
 mod follower;
 mod limits;
