@@ -218,17 +218,22 @@ impl Many {
         coding: Coding,
     ) -> Result<CommandResult, Failure<RunCommand>> {
         let kv = self.0.kv_for(&caller)?;
-        let (document, _room) = command.value(&self.0.bodies).await?;
-        let (database, mut words) = words(document, database.0)?;
-        if let Some(name) = words.first_mut() {
+        let (document, json, _room) = command.value_and_json(&self.0.bodies).await?;
+        let (database, mut words) = words(document, json, database.0)?;
+        if let Some(name) = words.list.first_mut() {
             *name = renames::resolve_name(name).map_err(Error::from)?.to_vec();
         }
-        let words: Vec<_> = words.iter().map(Vec::as_slice).collect();
-        if let Some(assignment) = setting_command(&words)? {
-            kv.settings.change(&caller, vec![assignment]).await?;
-            return Ok(CommandResult::new(coding, "+OK\r\n".into()));
+        loop {
+            let list: Vec<_> = words.list.iter().map(Vec::as_slice).collect();
+            if let Some(assignment) = setting_command(&list)? {
+                kv.settings.change(&caller, vec![assignment]).await?;
+                return Ok(CommandResult::new(coding, "+OK\r\n".into()));
+            }
+            match kv.keys.command(&caller, database, &list, self.0.consistency(consistency.0)).await {
+                // The command has had no effect, and may need an integer where the client has written 5.0.
+                Err(Error::InvalidArgument(_)) if words.make_integers() => {}
+                reply => return Ok(CommandResult::new(coding, reply?)),
+            }
         }
-        let run = kv.keys.command(&caller, database, &words, self.0.consistency(consistency.0));
-        Ok(CommandResult::new(coding, run.await?))
     }
 }

@@ -153,7 +153,8 @@ fn unpack(packed: Packed) -> Result<Value, Malformed> {
             (Some(number), _) => number.into(),
             (None, number) => number.ok_or(NONE)?.into(),
         },
-        Packed::F32(number) => Number::from_f64(f64::from(number)).ok_or(NONE)?.into(),
+        // By its digits: a cast would turn 0.1 into 0.10000000149011612.
+        Packed::F32(number) => number.to_string().parse().ok().and_then(Number::from_f64).ok_or(NONE)?.into(),
         Packed::F64(number) => Number::from_f64(number).ok_or(NONE)?.into(),
         Packed::String(text) => text.into_str().ok_or(NONE)?.into(),
         Packed::Binary(bytes) => STANDARD.encode(bytes).into(),

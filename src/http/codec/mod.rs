@@ -16,6 +16,7 @@ mod preconditions;
 mod problem;
 mod request_body;
 mod text;
+mod word;
 
 pub(crate) use accept::{AcceptsEvents, EVENTS, Form, OCTETS, Octets, TEXT};
 pub(crate) use coding::{BYTES_FIELD, Coding, JSON};
@@ -33,5 +34,6 @@ pub(crate) use preconditions::{IfAbsent, IfMatch, Known, precondition, title};
 pub(crate) use problem::{PROBLEM, Problem, Refusal, problem, status};
 pub(crate) use request_body::{Incoming, ValueBody};
 pub(crate) use text::Text;
+pub(crate) use word::json_word;
 
 pub(crate) use crate::service::Bodies;

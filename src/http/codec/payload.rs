@@ -2,6 +2,7 @@
 
 use std::marker::PhantomData;
 
+use bytes::Bytes;
 use poem::http::{HeaderValue, StatusCode, header};
 use poem::{IntoResponse, Request, RequestBody, Response};
 use poem_openapi::registry::{
@@ -106,13 +107,21 @@ impl<T: ParseFromJSON, const LIMIT: u64> Document<T, LIMIT> {
 impl<T, const LIMIT: u64> Document<T, LIMIT> {
     /// The document as it came, and the room that it takes in `bodies`.
     pub(crate) async fn value(self, bodies: &Bodies) -> Result<(Value, Reservation<'_>), Refusal> {
+        self.value_and_json(bodies).await.map(|(document, _, room)| (document, room))
+    }
+
+    /// As [`Document::value`], with the text of a JSON body. Only that has all digits of a number.
+    pub(crate) async fn value_and_json(
+        self,
+        bodies: &Bodies,
+    ) -> Result<(Value, Option<Bytes>, Reservation<'_>), Refusal> {
         let coding = self.coding?;
         let share = self.body.share.clone();
         let (bytes, room) = self.body.read(LIMIT, Error::BodyTooLarge { limit_bytes: LIMIT }, bodies).await?;
         bodies.reserve(share.as_deref(), Part::Parsed, parsed_bytes(coding, &bytes)?, true).await?;
         let document = coding.decode(&bytes)?;
         reject_null(&document)?;
-        Ok((document, room))
+        Ok((document, (coding == Coding::Json).then_some(bytes), room))
     }
 }
 

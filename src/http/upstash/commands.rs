@@ -1,6 +1,5 @@
 //! Reads the commands in the body of a request. A number keeps its digits, whatever its size.
 
-use std::borrow::Cow;
 use std::fmt;
 
 use poem::{Request, RequestBody};
@@ -12,7 +11,7 @@ use serde_json::Value;
 use serde_json::value::RawValue;
 
 use crate::commands::Requests;
-use crate::http::codec::{Bodies, Incoming, JSON, Refusal, SMALL_BYTES, json_elements};
+use crate::http::codec::{Bodies, Incoming, JSON, Refusal, SMALL_BYTES, json_elements, json_word};
 use crate::http::documents::MAX_BATCH_BYTES;
 use crate::model::limits::MAX_ARGUMENTS;
 use crate::service::{Error, Part, Reservation};
@@ -138,7 +137,7 @@ impl<'de> Visitor<'de> for List<'_> {
                 return Err(de::Error::custom(format!("more than {MAX_ARGUMENTS} names and arguments")));
             }
             let start = bytes.len() as u32;
-            bytes.extend_from_slice(word(element.get()).map_err(de::Error::custom)?.as_bytes());
+            bytes.extend_from_slice(json_word(element).map_err(de::Error::custom)?.as_bytes());
             spans.push((start, bytes.len() as u32));
         }
         if spans.len() == first {
@@ -149,19 +148,5 @@ impl<'de> Visitor<'de> for List<'_> {
         }
         ends.push(spans.len() as u32);
         Ok(())
-    }
-}
-
-/// The word for a valid JSON value.
-fn word(json: &str) -> Result<Cow<'_, str>, &'static str> {
-    match json.strip_prefix('"').and_then(|rest| rest.strip_suffix('"')) {
-        Some(text) if !text.contains('\\') => Ok(text.into()),
-        Some(_) => {
-            serde_json::from_str::<String>(json).map(Cow::from).map_err(|_| "a string has a lone surrogate")
-        }
-        None if json.starts_with(['n', '[', '{']) => {
-            Err("an argument is not a string, a number or a boolean")
-        }
-        None => Ok(json.into()),
     }
 }

@@ -56,6 +56,43 @@ fn replies_become_json() {
     }
 }
 
+/// Goal: each route that takes commands stores a number as it is written, and a whole double still serves as an integer.
+#[test]
+fn a_number_keeps_its_digits() {
+    for node in layouts(&[]) {
+        let send = |path: &str, body: String| {
+            let headers = [("Content-Type", "application/json"), ("Authorization", "Bearer any")];
+            node.send("POST", path, &headers, body.as_bytes()).status
+        };
+        let stored = |key: &str| String::from_utf8(node.get(&format!("/v1/kv/{key}")).body).unwrap();
+        for number in [
+            "123456789012345678901234567890",
+            "1234567890.123456789",
+            "1.10",
+            "5.0",
+            "1E3",
+            "-0",
+            "1e-400",
+            "7",
+        ] {
+            assert_eq!(
+                send("/v1/command", format!("\u{feff}{{\"command\": [\"SET\", \"a\",  {number} ]}}")),
+                200
+            );
+            assert_eq!(send("/pipeline", format!(r#"[["SET", "b", {number}]]"#)), 200);
+            assert_eq!([stored("a"), stored("b")], [number; 2]);
+        }
+        assert_eq!(run(&node, 0, json!(["INCRBY", "a", 3.0])), 10);
+        post(&node, &json!({ "command": ["INCRBY", "a", "3.0"] })).problem(400, "invalid-argument");
+        // A script that fails after a write does not run again.
+        let script = "redis.call('incr', KEYS[1]) return redis.call('incrby', KEYS[1], ARGV[1])";
+        assert_eq!(post(&node, &json!({ "command": ["EVAL", script, 1, "a", 3.0] })).status, 504);
+        assert_eq!(stored("a"), "11");
+        packed(&node, vec!["SET".into(), "a".into(), Packed::F32(0.1)]);
+        assert_eq!(stored("a"), "0.1");
+    }
+}
+
 /// Goal: any bytes pass in both directions and both codings, and no map looks like bytes.
 #[test]
 fn binary_data_survives() {
