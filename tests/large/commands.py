@@ -427,7 +427,7 @@ def sorted_sets(elements: Elements) -> Family:
         Case("TYPE zset", b"zset"),
         Case("WHY zset", 2),
         Case("OBJECT REFCOUNT zset", 1),
-        Case("OBJECT IDLETIME zset", NON_NEGATIVE),
+        Case("OBJECT IDLETIME nosuch", None),
         Case("OBJECT FREQ zset", NON_NEGATIVE),
     ]
     for name, size in (("ZUNION", count + half), ("ZINTER", half), ("ZDIFF", half)):

@@ -12,7 +12,7 @@ pub(crate) const COMMANDS: Family = Family::new("generic", &[
         .summary("Returns every key that matches a pattern").routed("all_shards", "").control(Control::Keys).on_leader(search::keys),
     row("object", -2, "", "2.2.3", "").summary("Inspects keys").control(Control::Container),
     row("object|freq", 3, "key", "4.0.0", "readonly keyspace random")
-        .summary("Estimates the reads of a key on this node in the last second").key(2, "RO").control(Control::ObjectFreq),
+        .summary("Estimates the reads of a key in the last second, on the node that serves it").key(2, "RO").control(Control::ObjectFreq),
     row("object|help", 2, "", "6.2.0", "loading stale keyspace")
         .summary("Lists the subcommands").control(Control::Help),
     row("randomkey", 1, "", "1.0.0", "readonly keyspace random")

@@ -10,7 +10,7 @@ pub(crate) const COMMANDS: Family = Family::new("generic", &[
     row("object|encoding", 3, "key", "2.2.3", "readonly keyspace random")
         .summary("Returns the encoding that Redis would use for the value").key(2, "RO").run(encoding),
     row("object|idletime", 3, "key", "2.2.3", "readonly keyspace random")
-        .summary("Always returns 0: Kvorum tracks LRU order, not access times").key(2, "RO").run(idle_time),
+        .summary("Fails for an existing key: Kvorum tracks LRU order, not access times").key(2, "RO").run(idle_time),
     row("object|refcount", 3, "key", "2.2.3", "readonly keyspace random")
         .summary("Always returns 1").key(2, "RO").run(reference_count),
 ]);
@@ -74,8 +74,14 @@ fn integer_or_null(number: Option<u64>, output: &mut Output) -> Result<(), Failu
     Ok(())
 }
 
+/// Redis replies in the same way under LFU.
 fn idle_time(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
-    integer_or_null(view.peek(&request.key(2)?)?.map(|_| 0), output)
+    if view.peek(&request.key(2)?)?.is_some() {
+        return Err(Failure::of(
+            "ERR idle time not tracked: Kvorum records the order of uses, but not their times",
+        ));
+    }
+    integer_or_null(None, output)
 }
 
 fn reference_count(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {

@@ -6,7 +6,7 @@ use tokio::time::Instant;
 
 use crate::commands::{Failure, Output, Request, ScanOptions, glob};
 use crate::model::limits::{MAX_READ_BYTES, MAX_SCAN_ITEMS};
-use crate::model::{Answer, Item, Key, Kind, Listing, Query, Reason};
+use crate::model::{Item, Key, Kind, Listing, Reason};
 use crate::resp::session::Session;
 use crate::service::{Describe, Error, KeyScan, Removal, protect};
 
@@ -146,21 +146,20 @@ pub(super) async fn random(session: &Session, output: &mut Output) -> Result<(),
     Ok(())
 }
 
-/// How often this node read the key in the last second. `redis-cli --hotkeys` finds the hot keys by it.
+/// How often the serving node read the key in the last second. `redis-cli --hotkeys` finds the hot keys by it.
 pub(super) async fn frequency(
     session: &Session,
     request: &Request<'_>,
     output: &mut Output,
 ) -> Result<(), Failure> {
-    let Ok(query) = request.key(2).map(Query::Get) else {
+    let Ok(key) = request.key(2) else {
         output.null();
         return Ok(());
     };
     let kv = session.shared.gate.kv()?;
-    // A look at how a key is stored is no use of it.
-    match kv.keys.ask(&session.caller(), "object", &query, session.consistency, false).await?.answer {
-        Answer::Value(Some(found)) | Answer::Collection(found) => output.integer(kv.uses(&found) as i64),
-        _ => output.null(),
+    match kv.keys.uses(&session.caller(), key, session.consistency).await? {
+        Some(uses) => output.integer(uses as i64),
+        None => output.null(),
     }
     Ok(())
 }

@@ -45,6 +45,14 @@ impl Executor {
         }
     }
 
+    /// How often this node read the key of an answer in the last second: an estimate from a sample. `None` if it is missing.
+    pub(crate) fn uses(&self, answer: &Answer) -> Option<u64> {
+        match answer {
+            Answer::Value(Some(found)) | Answer::Collection(found) => Some(self.node.uses(found)),
+            _ => None,
+        }
+    }
+
     /// Writes keys of this shard.
     pub(crate) async fn write_here(
         &self,

@@ -128,6 +128,9 @@ impl Kv {
                     .executor
                     .read_here(&context.acting_as(&principal), &query, consistency_of(work.consistency))
                     .await?;
+                if let Some(uses) = work.wants_uses.then(|| self.executor.uses(&read.answer)).flatten() {
+                    return Ok(ShardReply::Count(uses));
+                }
                 // The values are shared with the store so far. The response copies them.
                 read_limit::check(0, std::iter::once(read_limit::value_bytes(&read.answer) as u64))?;
                 if work.is_use {

@@ -7,7 +7,7 @@ use std::pin::pin;
 
 use super::strings::Keys;
 use crate::boxed::boxed;
-use crate::model::{Database, Listing, Query, Timestamp, Transaction};
+use crate::model::{Database, Key, Listing, Query, Timestamp, Transaction};
 use crate::raft::{Consistency, KeyScan, Read, Reply};
 use crate::service::context::{Context, Requester};
 use crate::service::error::Error;
@@ -33,6 +33,19 @@ impl Keys {
         let read = self.failover.read_with_quorum(context.started, consistency, read).await?;
         self.counters.answered(&read.answer);
         Ok(read)
+    }
+
+    /// An estimate of the reads of a key in the last second, or `None` if it is missing. This is no use of the key.
+    pub(crate) async fn uses(
+        &self,
+        caller: &Requester,
+        key: Key,
+        consistency: Consistency,
+    ) -> Result<Option<u64>, Error> {
+        let timed = self.time("object", caller, Some(key.clone()));
+        let query = Query::Get(key);
+        let uses = pin!(self.router.uses(&timed.context, &query, consistency));
+        self.failover.read_with_quorum(timed.context.started, consistency, uses).await
     }
 
     /// A page of the keys of a database with their types, and the time from which their times to live count.

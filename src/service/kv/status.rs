@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::parts::Kv;
 use crate::history::{Durations, Sample, Slow, SlowDetails};
 use crate::model::limits::MAX_VALUE_BYTES;
-use crate::model::{Database, Feature, Found, Level, Policy, Principal, Timestamp};
+use crate::model::{Database, Feature, Level, Policy, Principal, Timestamp};
 use crate::raft::{Base, Saves};
 use crate::service::caller::Caller;
 use crate::service::error::Error;
@@ -78,11 +78,6 @@ impl Kv {
     /// Whether this node knows that the cluster has collections and databases.
     pub(crate) fn has_types(&self) -> bool {
         self.node.level().has(Feature::Collections)
-    }
-
-    /// How often this node read a value in the last second: an estimate from a sample.
-    pub fn uses(&self, found: &Found) -> u64 {
-        self.node.uses(found)
     }
 
     /// Changes this node's log level until it stops. Returns the old level.

@@ -90,6 +90,35 @@ impl Router {
         self.on_owner(context, || keys_of([query]), here, call, |reply| only(decode(reply)?)).await
     }
 
+    /// How often the node that serves this node's reads of a key has read it in the last second. `None` if it is missing.
+    pub(crate) async fn uses(
+        &self,
+        context: &Context<'_>,
+        query: &Query,
+        consistency: Consistency,
+    ) -> Result<Option<u64>, Error> {
+        let call = || {
+            let mut work = Work::encode_read(*context.principal, query);
+            work.consistency = consistency_code(consistency);
+            work.wants_uses = true;
+            ShardCall::Read(work)
+        };
+        let here = || async move {
+            let read = self.executor.read_here(context, query, consistency).await?;
+            Ok(self.executor.uses(&read.answer))
+        };
+        let count = |reply| match reply {
+            ShardReply::Count(uses) => Ok(Some(uses)),
+            reply => match only(decode(reply)?)?.answer {
+                Answer::Value(None) => Ok(None),
+                _ => Err(Error::Conflict(
+                    "the shard of this key runs version 0.6, which reports no reads".into(),
+                )),
+            },
+        };
+        self.on_owner(context, || keys_of([query]), here, call, count).await
+    }
+
     /// Writes, with reads in between, if the permissions suffice.
     ///
     /// # Errors

@@ -1,7 +1,7 @@
 //! INFO, CLIENT LIST and the like tell the truth.
 
 use crate::harness::eventually;
-use crate::harness::layout::{Layout, alone, layouts};
+use crate::harness::layout::{alone, layouts};
 use crate::harness::link::Link;
 
 fn text(link: &mut Link, words: &[&str]) -> String {
@@ -58,10 +58,11 @@ fn a_connection_is_idle_only_while_it_sends_nothing() {
 /// Goal: hot keys are found while they are read, and a client that wants no trace leaves none.
 #[test]
 fn reads_show_as_the_frequency_of_a_key() {
-    for mut node in layouts(&[]).except(Layout::Shards, "OBJECT FREQ is 0 for a key of another shard") {
+    for mut node in layouts(&[]) {
         let mut link = Link::to_node(&mut node);
         link.ask(&["SET", "hot", "x"]);
         link.ask(&["SET", "cold", "x"]);
+        link.check(&[("OBJECT FREQ nosuch", "nil")]);
         let mut frequency = |is_wanted: fn(&[u8]) -> bool| {
             eventually("the frequency follows the reads", || {
                 (0..20).for_each(|_| drop(link.ask(&["GET", "hot"])));
@@ -72,6 +73,20 @@ fn reads_show_as_the_frequency_of_a_key() {
         };
         frequency(|reply| reply != b":0\r\n");
         frequency(|reply| reply == b":0\r\n");
+    }
+}
+
+/// Goal: a script that looks for stale keys gets an error, and not a time that nobody has measured.
+#[test]
+fn the_idle_time_of_a_key_is_an_error() {
+    for mut node in layouts(&[]) {
+        let mut link = Link::to_node(&mut node);
+        link.check(&[("OBJECT IDLETIME k", "nil"), ("SET k v", "OK")]);
+        let in_script = link.eval("return redis.call('object', 'idletime', KEYS[1])", "1 k");
+        let in_transaction = link.calls(&["MULTI", "OBJECT IDLETIME k", "EXEC"]).remove(2);
+        for reply in [link.call("OBJECT IDLETIME k"), in_script, in_transaction] {
+            assert!(reply.contains("ERR idle time not tracked"), "{reply}");
+        }
     }
 }
 

@@ -28,6 +28,9 @@ pub(crate) struct Work {
     /// Whether the keys count as used in the LRU order.
     #[prost(bool, tag = "4")]
     pub(crate) is_use: bool,
+    /// Asks how often the key was read, in place of its value. Version 0.6 ignores this.
+    #[prost(bool, tag = "5")]
+    pub(crate) wants_uses: bool,
 }
 
 /// A key or a prefix.
