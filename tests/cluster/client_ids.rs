@@ -86,7 +86,6 @@ fn a_client_of_another_node_is_listed_unblocked_and_killed() {
     let worker_id = worker.number("CLIENT ID");
     worker.check(&[("CLIENT SETNAME worker", "OK")]);
     assert!(admin.call(&format!("CLIENT LIST ID {worker_id}")).contains(" name=worker "));
-    assert!(!admin.call("CLIENT LIST").contains(" name=worker "));
 
     worker.begin(&["BLPOP jobs 0"]);
     Link::to_node(b).wait_for_blocked(1);
@@ -97,19 +96,58 @@ fn a_client_of_another_node_is_listed_unblocked_and_killed() {
     admin.check(&[("CLIENT KILL ID 7", "0"), ("CLIENT UNBLOCK 7", "0")]);
 }
 
-#[test]
-fn the_proxy_shows_the_clients_of_all_nodes() {
-    let (_places, mut nodes) = start();
+fn workers(nodes: &mut [Node]) -> Vec<Link> {
     let mut workers = Vec::from_iter(nodes.iter_mut().map(Link::to_node));
     workers.iter_mut().for_each(|worker| worker.check(&[("CLIENT SETNAME worker", "OK")]));
-    let mut admin = Link::through_proxy(nodes[1].redis_address());
-    assert_eq!(admin.call("CLIENT LIST").matches(" name=worker ").count(), 3);
+    workers
+}
 
+fn listed_workers(admin: &mut Link, filters: &str) -> usize {
+    admin.call(format!("CLIENT LIST {filters}").trim_end()).matches(" name=worker ").count()
+}
+
+/// Goal: a list and a kill cover the shard from any node, also in a transaction, unless they name the node's own address.
+#[test]
+fn every_node_shows_and_kills_the_clients_of_all_nodes() {
+    let (_places, mut nodes) = start();
+    let mut workers = workers(&mut nodes);
+    for node in &mut nodes {
+        let (mut admin, address) = (Link::to_node(node), node.redis_address());
+        assert_eq!(listed_workers(&mut admin, ""), 3);
+        assert_eq!(listed_workers(&mut admin, &format!("LADDR {address}")), 1);
+        assert_eq!(listed_workers(&mut Link::through_proxy(address), ""), 3);
+    }
+    let killed = Link::to_node(&mut nodes[1]).calls(&["MULTI", "CLIENT KILL NAME worker", "EXEC"]);
+    assert_eq!(killed[2], "[3]");
+    workers.iter_mut().for_each(|worker| assert_eq!(worker.rest(), b""));
+}
+
+/// Goal: both commands name a member that does not respond, unless they are not meant for it.
+#[test]
+fn a_lost_member_is_no_silent_success() {
+    let (_places, mut nodes) = start();
+    let mut workers = workers(&mut nodes);
     let lost = nodes.pop().unwrap();
-    let error =
-        format!("-ERR node {} did not respond, so its clients stay connected; clients killed: 2", id(&lost));
+    let lost_id = id(&lost);
     lost.kill();
-    assert_eq!(admin.call("CLIENT LIST").matches(" name=worker ").count(), 2);
-    admin.check(&[("CLIENT KILL NAME worker", &error)]);
+    let mut admin = Link::to_node(&mut nodes[1]);
+    let remark = format!("id=0 addr=0.0.0.0:0 laddr=0.0.0.0:0 fd=-1 name=node-{lost_id}-did-not-respond ");
+    let list = admin.call("CLIENT LIST");
+    assert!(list.contains(&remark) && list.matches(" name=worker ").count() == 2, "{list}");
+    let own = format!("LADDR {}", nodes[1].redis_address());
+    assert!(!admin.call(&format!("CLIENT LIST {own}")).contains(&remark));
+    let error =
+        format!("-ERR node {lost_id} did not respond, so its clients stay connected; clients killed: 1");
+    admin.check(&[(&format!("CLIENT KILL NAME worker {own}"), "1"), ("CLIENT KILL NAME worker", &error)]);
     workers[..2].iter_mut().for_each(|worker| assert_eq!(worker.rest(), b""));
+}
+
+/// Goal: a cluster client, which asks each node, sees each connection once.
+#[test]
+fn a_cluster_client_gets_the_clients_of_one_node() {
+    let places = Cluster::of(3, 3).with("resp.listen", "127.0.0.1:0").with("resp.cluster_mode", "true");
+    let mut nodes = places.start_all();
+    settled(&nodes[0], 3, 3);
+    let _workers = workers(&mut nodes);
+    nodes.iter_mut().for_each(|node| assert_eq!(listed_workers(&mut Link::to_node(node), ""), 1));
 }

@@ -91,7 +91,9 @@ def build(directory):
 def kill_leader(token, programs):
     """Goal: each library loses a connection to the leader, and resumes while that node is still down."""
     victim = leader()
-    connections = connect(token, PORTS[f"KVORUM_REDIS_PORT_{victim[-1]}"]).client_list()
+    node = connect(token, PORTS[f"KVORUM_REDIS_PORT_{victim[-1]}"])
+    address = node.client_info()["laddr"]
+    connections = [connection for connection in node.client_list() if connection["laddr"] == address]
     for library, copies in programs.items():
         connected = any(connection["lib-name"].startswith(library) for connection in connections)
         assert connected or any(copy.has_exited() for copy in copies), f"{library} has no connection to the leader"

@@ -31,7 +31,7 @@ pub(crate) const COMMANDS: Family = Family::new("connection", &[
     row("client|kill", -3, "<ip:port | [ID client-id [client-id ...]] [TYPE <NORMAL | MASTER | PRIMARY | REPLICA | PUBSUB>] [USER username] [ADDR ip:port] [LADDR ip:port] [SKIPME <YES | NO>] [MAXAGE seconds] [IDLE seconds] [NAME name] [FLAGS flags] [DB db] [IP ip] [CAPA capa] [LIB-NAME libname] [LIB-VER libver]>", "2.4.0", "admin noscript loading stale connection")
         .summary("Closes client connections").control(Control::ClientKill),
     row("client|list", -2, "[ID client-id [client-id ...]] [TYPE <NORMAL | MASTER | PRIMARY | REPLICA | PUBSUB>] [USER username] [ADDR ip:port] [LADDR ip:port] [SKIPME <YES | NO>] [MAXAGE seconds] [IDLE seconds] [NAME name] [FLAGS flags] [DB db] [IP ip] [CAPA capa] [LIB-NAME libname] [LIB-VER libver]", "2.4.0", "admin noscript loading stale connection random")
-        .summary("Lists the client connections of this node").control(Control::ClientList),
+        .summary("Lists the client connections of this shard").control(Control::ClientList),
     row("client|no-evict", 3, "<ON | OFF>", "7.0.0", "admin noscript loading stale connection")
         .summary("Accepted for compatibility; has no effect").control(Control::ClientNoEvict),
     row("client|no-touch", 3, "<ON | OFF>", "7.2.0", "noscript loading stale connection")

@@ -99,6 +99,44 @@ pub(crate) struct Labels {
 }
 
 impl Client {
+    fn new(id: u64, remote: Option<SocketAddr>, local: SocketAddr, watch: Arc<Watch>) -> Client {
+        let ending = Arc::clone(&watch);
+        Client {
+            id,
+            remote,
+            local,
+            since: Instant::now(),
+            labels: Mutex::default(),
+            active_s: AtomicU64::new(0),
+            command: AtomicUsize::new(usize::MAX),
+            protocol: AtomicU8::new(2),
+            queued: AtomicI64::new(-1),
+            watched_keys: AtomicUsize::new(0),
+            blocking_keys: AtomicUsize::new(0),
+            has_timeout: AtomicBool::new(false),
+            no_touch: AtomicBool::new(false),
+            no_evict: AtomicBool::new(false),
+            is_monitor: AtomicBool::new(false),
+            is_readonly: AtomicBool::new(false),
+            follows_sentinel: AtomicBool::new(false),
+            dismissal: Notify::new(),
+            database: AtomicU8::new(0),
+            unblock: Mutex::new(None),
+            subscriptions: Default::default(),
+            redirect: AtomicI64::new(-1),
+            mailbox: Arc::new(Mailbox::new(move || ending.close())),
+            watch,
+        }
+    }
+
+    /// A line of CLIENT LIST that stands for no connection. It has all fields, so every library parses it.
+    pub(crate) fn describe_remark(name: String) -> String {
+        let nowhere = SocketAddr::from(([0, 0, 0, 0], 0));
+        let remark = Client::new(0, Some(nowhere), nowhere, Arc::new(Watch::new(Arc::default())));
+        remark.labels.lock().name = name;
+        remark.describe()
+    }
+
     /// Notes the called command.
     pub(crate) fn calls(&self, spec: &Spec, now: Instant) {
         self.command.store(spec.number, Relaxed);
@@ -190,33 +228,7 @@ impl Clients {
         (remote, local): (Option<SocketAddr>, SocketAddr),
         watch: Arc<Watch>,
     ) -> Listed {
-        let ending = Arc::clone(&watch);
-        let client = Arc::new(Client {
-            id: self.next.fetch_add(1, Relaxed) + 1,
-            remote,
-            local,
-            since: Instant::now(),
-            labels: Mutex::default(),
-            active_s: AtomicU64::new(0),
-            command: AtomicUsize::new(usize::MAX),
-            protocol: AtomicU8::new(2),
-            queued: AtomicI64::new(-1),
-            watched_keys: AtomicUsize::new(0),
-            blocking_keys: AtomicUsize::new(0),
-            has_timeout: AtomicBool::new(false),
-            no_touch: AtomicBool::new(false),
-            no_evict: AtomicBool::new(false),
-            is_monitor: AtomicBool::new(false),
-            is_readonly: AtomicBool::new(false),
-            follows_sentinel: AtomicBool::new(false),
-            dismissal: Notify::new(),
-            database: AtomicU8::new(0),
-            unblock: Mutex::new(None),
-            subscriptions: Default::default(),
-            redirect: AtomicI64::new(-1),
-            mailbox: Arc::new(Mailbox::new(move || ending.close())),
-            watch,
-        });
+        let client = Arc::new(Client::new(self.next.fetch_add(1, Relaxed) + 1, remote, local, watch));
         self.all.lock().insert(client.id, Arc::clone(&client));
         Listed { client, clients: Arc::clone(self) }
     }

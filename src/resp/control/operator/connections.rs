@@ -1,6 +1,7 @@
 //! CLIENT LIST, CLIENT KILL and CLIENT UNBLOCK.
 //!
-//! They cover all members of the shard if they name ids, or if they come through the proxy. Otherwise they cover this node.
+//! They cover all members of the shard, because a client behind a load balancer cannot choose its node. [`covers_shard`] has
+//! the exceptions.
 
 use bytes::Bytes;
 
@@ -8,7 +9,7 @@ use super::filter::{Filters, Usage};
 use crate::boxed::boxed;
 use crate::commands::{Failure, Output, Request, Requests};
 use crate::resp::control::connection::ok;
-use crate::resp::session::{Session, Shared, Unblock};
+use crate::resp::session::{Client, Session, Shared, Unblock};
 use crate::service::{ClientsReply, ClientsRequest, NoReply};
 
 /// The result of a command on one node or on several.
@@ -17,6 +18,8 @@ struct Outcome {
     reply: ClientsReply,
     /// The number of clients that it names by their ids, if it does.
     id_count: Option<usize>,
+    /// Whether its filters leave out the clients of other nodes.
+    is_for_one_node: bool,
     /// Whether it has killed its own client.
     has_killed_caller: bool,
     /// The members that may have further clients.
@@ -43,8 +46,12 @@ pub(crate) async fn list(
     request: &Request<'_>,
     output: &mut Output,
 ) -> Result<(), Failure> {
-    let outcome = run(session, request).await?;
+    let mut outcome = run(session, request).await?;
     outcome.check_versions()?;
+    // An error would stop the workers that look for their own connection at their start, as those of RQ do.
+    for cause in &outcome.missing {
+        outcome.reply.lines += &(Client::describe_remark(cause.to_string().replace(' ', "-")) + "\n");
+    }
     output.text(&outcome.reply.lines);
     Ok(())
 }
@@ -89,9 +96,11 @@ pub(crate) fn answer_member(shared: &Shared, command: &[Bytes]) -> Option<Client
 }
 
 async fn run(session: &Session, request: &Request<'_>) -> Result<Outcome, Failure> {
-    let mut outcome = run_here(&session.shared, Some(session.client.id), request)?;
-    let is_for_others = (session.is_proxied || outcome.id_count.is_some()) && !outcome.has_all_ids();
-    let Some(kv) = session.shared.gate.kv().ok().filter(|_| is_for_others) else { return Ok(outcome) };
+    let mut outcome = run_here(&session.shared, Some(&session.client), request)?;
+    if !covers_shard(session, &outcome) {
+        return Ok(outcome);
+    }
+    let kv = session.shared.gate.kv()?;
     let command = (0..request.len()).map(|at| request.share(at)).collect();
     for reply in boxed(kv.members.ask_others(&ClientsRequest { command, invalidations: None })).await {
         match reply {
@@ -108,17 +117,29 @@ async fn run(session: &Session, request: &Request<'_>) -> Result<Outcome, Failur
     Ok(outcome)
 }
 
-/// `caller` is the id of the client that has sent the command, if it is connected to this node.
-fn run_here(shared: &Shared, caller: Option<u64>, request: &Request<'_>) -> Result<Outcome, Failure> {
+/// Whether the other members get the command too. A cluster client asks each node itself, unless it is behind the proxy.
+fn covers_shard(session: &Session, here: &Outcome) -> bool {
+    let has_chosen_node = session.is_cluster_mode() || here.is_for_one_node;
+    let is_wanted = session.is_proxied || here.id_count.is_some() || !has_chosen_node;
+    session.shared.has_peers && is_wanted && !here.has_all_ids()
+}
+
+/// `caller` is the client that has sent the command, if it is connected to this node.
+fn run_here(shared: &Shared, caller: Option<&Client>, request: &Request<'_>) -> Result<Outcome, Failure> {
     if request.is(1, "UNBLOCK") {
         return unblock_here(shared, request);
     }
     let usage = if request.is(1, "KILL") { Usage::Kill } else { Usage::List };
-    let filters = match usage {
-        Usage::Kill if request.len() == 3 => Filters::of_address(request.word(2)),
-        _ => Filters::read(shared, request, usage)?,
+    let has_only_address = usage == Usage::Kill && request.len() == 3;
+    let filters = if has_only_address {
+        Filters::of_address(request.word(2))
+    } else {
+        Filters::read(shared, request, usage)?
     };
-    let mut outcome = Outcome { id_count: filters.id_count(), ..Outcome::default() };
+    // Several nodes may have the same loopback address.
+    let is_for_one_node = caller.is_some_and(|caller| filters.names_local_address(caller.local));
+    let mut outcome = Outcome { id_count: filters.id_count(), is_for_one_node, ..Outcome::default() };
+    let caller = caller.map(|caller| caller.id);
     for client in filters.select(shared, caller) {
         outcome.reply.count += 1;
         match usage {
@@ -127,6 +148,7 @@ fn run_here(shared: &Shared, caller: Option<u64>, request: &Request<'_>) -> Resu
             Usage::Kill => client.watch.close(),
         }
     }
+    outcome.is_for_one_node |= has_only_address && outcome.reply.count > 0;
     Ok(outcome)
 }
 

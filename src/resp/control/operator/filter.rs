@@ -1,6 +1,7 @@
 //! The filters of CLIENT LIST and CLIENT KILL. They are those of Valkey 9; errors that Redis has too are Redis'.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
@@ -91,6 +92,12 @@ impl<'a> Filters<'a> {
             Test::Ids(ids) => Some(ids.len()),
             _ => None,
         }
+    }
+
+    /// Whether it selects the connections to `address`.
+    pub(super) fn names_local_address(&self, address: SocketAddr) -> bool {
+        let test = self.tests.get(&("LADDR".to_owned(), false));
+        matches!(test, Some(Test::Text(text, _)) if *text == address.to_string().as_bytes())
     }
 
     /// The connections of this node that pass, oldest first. `caller` is the id of the one that asks, if it is here.
