@@ -57,46 +57,44 @@ fn a_cluster_of_the_last_release_upgrades_and_rolls_back() {
     one_history(&nodes);
 }
 
-/// Goal: the older version may have changed the settings, so the next upgrade applies its whole file again.
+/// Goal: both versions apply each change of the settings file, and neither undoes an admin's command at its start.
 #[test]
 #[ignore = "needs the last release in KVORUM_RELEASED_BIN: `.ci/run full` runs it"]
-fn an_upgrade_after_a_rollback_applies_its_settings() {
+fn an_upgrade_and_a_rollback_apply_only_changed_settings() {
     let released = std::env::var("KVORUM_RELEASED_BIN").expect("the path of the released program");
-    let places = Followers(Cluster::of(1, 1).with("cluster.max_level", "8"));
-    places.write(0, "settings", "max_keys = 7");
-    for program in [PROGRAM, &released, PROGRAM] {
+    let places = Followers(Cluster::of(1, 1));
+    let steps = [(PROGRAM, 7, 7), (&released, 7, 9), (PROGRAM, 7, 9), (&released, 8, 8), (PROGRAM, 6, 6)];
+    for (program, in_file, expected) in steps {
+        places.write(0, "settings", &format!("max_keys = {in_file}"));
         let mut command = Command::new(program);
         command.envs(places.variables(0));
         let starting = places.0.try_begin_as(command, places.0.path(0), places.0.peers[0], &[]);
         let node = starting.join().expect("no panic").expect("it starts");
         await_ready(&node);
-        assert_eq!(setting(&node, "max_keys"), 7);
-        if program == released {
-            assert!(node.client(&["cluster", "settings", "--max-keys=9"]).status.success());
-        }
+        assert_eq!(setting(&node, "max_keys"), expected, "{program} with {in_file} in the file");
+        assert!(node.client(&["cluster", "settings", "--max-keys=9"]).status.success());
         assert_eq!(node.terminate().status, Some(0));
     }
 }
 
-/// Goal: a command that names a client of an older node gets an error, and no stranger takes its effect.
+/// Goal: a node of either version lists and kills a client of the other.
 #[test]
 #[ignore = "needs the last release in KVORUM_RELEASED_BIN: `.ci/run full` runs it"]
-fn a_client_of_an_older_node_is_out_of_reach() {
+fn clients_of_either_version_are_within_reach() {
     let released = std::env::var("KVORUM_RELEASED_BIN").expect("the path of the released program");
     let places = Cluster::of(2, 2).with("resp.listen", "127.0.0.1:0");
     let old = places.try_begin_as(Command::new(released), places.path(0), places.peers[0], &[]);
     let mut nodes =
         [places.try_begin(1, &[]), old].map(|node| node.join().expect("no panic").expect("it starts"));
     nodes.iter().for_each(await_ready);
-    let [mut new, mut old] = nodes.each_mut().map(Link::to_node);
-    let old_id = old.number("CLIENT ID");
-    for command in ["TRACKING ON REDIRECT", "UNBLOCK", "KILL ID", "LIST ID"] {
-        let reply = new.call(&format!("CLIENT {command} {old_id}"));
-        assert!(reply.starts_with("-ERR") && reply.contains("a version before 0.6"), "{command}: {reply}");
+    for pair in [[0, 1], [1, 0]] {
+        let [mut admin, mut worker] = pair.map(|n| Link::to_node(&mut nodes[n]));
+        let id = worker.number("CLIENT ID");
+        worker.check(&[("CLIENT SETNAME worker", "OK")]);
+        assert!(admin.call(&format!("CLIENT LIST ID {id}")).contains(" name=worker "));
+        admin.check(&[(&format!("CLIENT KILL ID {id}"), "1")]);
+        assert_eq!(worker.rest(), b"");
     }
-    old.check(&[(&format!("CLIENT TRACKING ON REDIRECT {}", new.number("CLIENT ID")), "-ERR")]);
-    new.check(&[(&format!("SET {} 1", "k".repeat(4_097)), "-ERR the key has 4097 bytes"), ("SET k 1", "OK")]);
-    old.check(&[("GET k", "1")]);
 }
 
 /// Goal: commands that depend on values work on every node under every leader of a mixed cluster, and after the
@@ -105,7 +103,7 @@ fn a_client_of_an_older_node_is_out_of_reach() {
 #[ignore = "needs the last release in KVORUM_RELEASED_BIN: `.ci/run full` runs it"]
 fn redis_commands_work_throughout_an_upgrade() {
     // A cluster of the release may not have raised its level yet.
-    for level in [4, 5, 6, 7, 8] {
+    for level in [4, 5, 6, 7, 8, 9] {
         upgrade_under_commands(level);
     }
 }

@@ -21,6 +21,11 @@ def status():
     return json.loads(admin("cluster status --json"))
 
 
+def limit_and_policy():
+    settings = json.loads(admin("cluster settings --json"))
+    return settings["max_bytes"], settings["eviction"]
+
+
 def is_whole():
     members = status()["members"]
     return sorted(one["role"] for one in members if one["state"] == "ok") == ["leader", "voter", "voter"]
@@ -36,7 +41,7 @@ def check(checkout, variable, get_password):
         eventually("three voters", is_whole)
         password = get_password()
         client = Redis("127.0.0.1", REDIS_PORT, password=password)
-        level = status()["level"]
+        level, settings = status()["level"], limit_and_policy()
         client.rpush("images", old)
         shell(f"cp -r --remove-destination compose.yaml docker helm {checkout}")
         for image in (new, old, new):
@@ -47,7 +52,7 @@ def check(checkout, variable, get_password):
             eventually("three voters", is_whole)
             nodes = " ".join(containers()[f"kvorum-{n}"] for n in (1, 2, 3))
             assert shell("docker inspect --format '{{.Config.Image}}' " + nodes).split() == [image] * 3
-            assert status()["level"] == level
+            assert (status()["level"], limit_and_policy()) == (level, settings)
             client.rpush("images", image)
         shell(manual("level raise", "guide/upgrade"))
         shell("docker compose down; docker compose up -d --wait")

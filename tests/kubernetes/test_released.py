@@ -5,12 +5,12 @@ import subprocess
 
 import pytest
 
-from cluster import CHART, Applied, Load, Release, Step, eventually, recycle_volumes
+from cluster import CHART, Applied, Load, Release, Step, recycle_volumes
 from tenant import logs_in
 
 pytestmark = pytest.mark.skipif(not os.environ.get("KVORUM_RELEASED"), reason="KVORUM_RELEASED names no commit")
 
-OLD_IMAGE = {"tag": "0.5.0"}
+OLD_IMAGE = {"tag": "0.6.0"}
 SECRETS = {"auth": {"password": "from-the-values"}, "clusterSecret": {"value": "the secret of the cluster"}}
 
 
@@ -29,40 +29,38 @@ def set_password(release, password):
 
 @pytest.mark.parametrize("tool", [pytest.param(Release, marks=pytest.mark.short), Applied])
 def test_an_upgrade_and_its_rollback(tool, old_chart, namespace):
-    """Goal: no request fails, each step has its limit, and a password that was set by hand survives."""
+    """Goal: no request fails, each step has its limit, and the policy and a password set by hand survive."""
     release = tool(old_chart, namespace)
     release.install(image=OLD_IMAGE, **SECRETS)
     load = Load(release)
-    old_values = release.values
+    old_values, policy = release.values, release.settings()["eviction"]
 
     def upgrade():
         release.chart = str(CHART)
         release.upgrade(image={"tag": "test"}, store={"maxBytes": "300MiB"})
         release.await_whole(3)
         assert release.settings()["max_bytes"] == 300 << 20
+        assert release.settings()["eviction"] == policy
 
-    eventually("the job", lambda: "Running" not in release.kubectl("get", "jobs"))
     set_password(release, "set-by-hand")
     with Step(load, "upgrade"):
         upgrade()
     assert logs_in(release, "set-by-hand")
-    # The job of the older chart logs in.
-    set_password(release, "from-the-values")
     with Step(load, "roll back"):
         if tool is Release:
             release.rollback()
         else:
-            release.kubectl("delete", "jobs", "--all")
             release.chart, release.values = old_chart, old_values
             release.upgrade()
         release.await_whole(3)
-        release.await_settings(max_bytes=512 << 20)
+        release.await_settings(max_bytes=512 << 20, eviction=policy)
+    assert logs_in(release, "set-by-hand")
     with Step(load, "upgrade again"):
         upgrade()
     with Step(load, "the new chart with the old image"):
         release.upgrade(image=OLD_IMAGE, store={"maxBytes": "200MiB"})
         release.await_whole(3)
-        release.await_settings(max_bytes=200 << 20)
+        release.await_settings(max_bytes=200 << 20, eviction=policy)
     load.assert_nothing_lost()
     release.uninstall()
     release.kubectl("delete", "pod,pvc,job", "--all")
