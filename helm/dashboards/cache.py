@@ -9,7 +9,7 @@ FILLED = "max(kvorum_store_bytes{cluster} / (kvorum_store_limit_bytes{cluster} >
 KEYS_FILLED = "max(kvorum_keys{cluster} / (kvorum_store_limit_keys{cluster} > 0))"
 # The condition of the alert KvorumMemoryNearlyFull.
 REJECTS_SOON = (
-    f"(({FILLED} > 0.8 or {KEYS_FILLED} > 0.8)"
+    f"(({FILLED} > 0.9 or {KEYS_FILLED} > 0.9)"
     ' and on () kvorum_eviction_policy_info{cluster, policy="noeviction"} == 1)'
 )
 TO_EVICT = "For a cache, set KVORUM_STORE__EVICTION=lru, or store.eviction=lru with Helm."
@@ -19,10 +19,10 @@ def memory_tile():
     return tile(
         "Memory in use",
         "Accounted bytes of keys and values, as a fraction of the limit. A full store rejects writes, unless its policy"
-        f" evicts keys. The tile warns of that from 80 % of the limit on bytes or keys. {TO_EVICT}",
+        f" evicts keys. The tile warns of that from 90 % of the limit on bytes or keys. {TO_EVICT}",
         FILLED,
         "percentunit",
-        unless=(NO_METRICS, State("over 80 %: rejects writes when full", WARNING, REJECTS_SOON)),
+        unless=(NO_METRICS, State("over 90 %: rejects writes when full", WARNING, REJECTS_SOON)),
         otherwise=[State("no limit")],
     )
 

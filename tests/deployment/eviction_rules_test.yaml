@@ -216,22 +216,22 @@ tests:
       - {eval_time: 22m, alertname: KvorumLastKeysEvicted}
       - {eval_time: 35m, alertname: KvorumLastKeysEvicted}
 
-  - name: A store that evicts nothing warns early of either limit, and not below 80 %
+  - name: A store that evicts nothing warns early of either limit, and not below 90 %
     interval: 1m
     input_series:
-      - {series: 'kvorum_store_bytes{kvorum_cluster="bytes",node="1"}', values: 850x9}
+      - {series: 'kvorum_store_bytes{kvorum_cluster="bytes",node="1"}', values: 920x9}
       - {series: 'kvorum_store_limit_bytes{kvorum_cluster="bytes",node="1"}', values: 1000x9}
       - {series: 'kvorum_keys{kvorum_cluster="bytes",node="1"}', values: 10x9}
       - {series: 'kvorum_store_limit_keys{kvorum_cluster="bytes",node="1"}', values: 100x9}
       - {series: 'kvorum_eviction_policy_info{kvorum_cluster="bytes",node="1",policy="noeviction"}', values: 1x9}
       - {series: 'kvorum_store_bytes{kvorum_cluster="keys",node="1"}', values: 100x9}
       - {series: 'kvorum_store_limit_bytes{kvorum_cluster="keys",node="1"}', values: 1000x9}
-      - {series: 'kvorum_keys{kvorum_cluster="keys",node="1"}', values: 85x9}
+      - {series: 'kvorum_keys{kvorum_cluster="keys",node="1"}', values: 92x9}
       - {series: 'kvorum_store_limit_keys{kvorum_cluster="keys",node="1"}', values: 100x9}
       - {series: 'kvorum_eviction_policy_info{kvorum_cluster="keys",node="1",policy="noeviction"}', values: 1x9}
-      - {series: 'kvorum_store_bytes{kvorum_cluster="roomy",node="1"}', values: 790x9}
+      - {series: 'kvorum_store_bytes{kvorum_cluster="roomy",node="1"}', values: 890x9}
       - {series: 'kvorum_store_limit_bytes{kvorum_cluster="roomy",node="1"}', values: 1000x9}
-      - {series: 'kvorum_keys{kvorum_cluster="roomy",node="1"}', values: 79x9}
+      - {series: 'kvorum_keys{kvorum_cluster="roomy",node="1"}', values: 89x9}
       - {series: 'kvorum_store_limit_keys{kvorum_cluster="roomy",node="1"}', values: 100x9}
       - {series: 'kvorum_eviction_policy_info{kvorum_cluster="roomy",node="1",policy="noeviction"}', values: 1x9}
     alert_rule_test:
@@ -242,7 +242,7 @@ tests:
             exp_annotations:
               summary: The store of cluster bytes is nearly full
               description: >-
-                85% of the limit is in use. A full store rejects writes. Raise the limit, or make it a
+                92% of the limit is in use. A full store rejects writes. Raise the limit, or make it a
                 cache with KVORUM_STORE__EVICTION=lru (Helm: store.eviction=lru).
               runbook: src/docs/runbooks.md#kvorummemorynearlyfull
               runbook_url: src/docs/runbooks.md#kvorummemorynearlyfull
@@ -250,7 +250,7 @@ tests:
             exp_annotations:
               summary: The store of cluster keys is nearly full
               description: >-
-                85% of the limit is in use. A full store rejects writes. Raise the limit, or make it a
+                92% of the limit is in use. A full store rejects writes. Raise the limit, or make it a
                 cache with KVORUM_STORE__EVICTION=lru (Helm: store.eviction=lru).
               runbook: src/docs/runbooks.md#kvorummemorynearlyfull
               runbook_url: src/docs/runbooks.md#kvorummemorynearlyfull

@@ -305,13 +305,13 @@ def check_full_stores(directory, stack):
     """Goal: the tile warns before either limit of a store that evicts nothing. Other stores have their figure."""
     directory.mkdir()
     small = {"store.max_bytes": "1MiB"}
-    stores = {"bytes": small, "keys": {"store.max_keys": 10}, "cache": small | {"store.eviction": "lru"}}
+    stores = {"bytes": small, "keys": {"store.max_keys": 9}, "cache": small | {"store.eviction": "lru"}}
     shards = {}
     for name, settings in (stores | {"roomy": {"store.max_bytes": "2MiB"}}).items():
         shard = shards[name] = Shard(directory / name, 1, settings)
         stack.callback(shard.stop)
         for n in range(9):
-            shard.run("set", f"key:{n}", "v" * 100_000)
+            shard.run("set", f"key:{n}", "v" * 110_000)
     prometheus = Prometheus(directory, [shard.targets[0] for shard in shards.values()], {"namespace": "shop"})
     stack.callback(prometheus.stop)
     eventually("Prometheus", prometheus.is_ready)
@@ -321,7 +321,7 @@ def check_full_stores(directory, stack):
         shard.identify(prometheus, scenario.now)
         view = scenario.view(shard)
         if name in ("bytes", "keys"):
-            view.expect_tiles({"Memory in use": Shown("over 80 %: rejects writes when full", "orange")})
+            view.expect_tiles({"Memory in use": Shown("over 90 %: rejects writes when full", "orange")})
         else:
             view.expect("the blue tiles lack", {"Memory in use"} - view.titles("blue".__eq__), set())
 

@@ -297,7 +297,7 @@ groups:
         expr: >-
           max by (namespace, kvorum_cluster, shard) (
             kvorum_store_bytes / (kvorum_store_limit_bytes > 0)
-            or label_replace(kvorum_keys / (kvorum_store_limit_keys > 0), "limit", "keys", "", "")) > 0.8
+            or label_replace(kvorum_keys / (kvorum_store_limit_keys > 0), "limit", "keys", "", "")) > 0.9
           and on (kvorum_cluster) kvorum_eviction_policy_info{policy="noeviction"} == 1
         for: 1m
         labels: {severity: warning}
