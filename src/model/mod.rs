@@ -74,6 +74,7 @@ pub(crate) use scope::KeyScope;
 pub(crate) use setting_table::{
     Assignment, MAX_VOTERS, SETTINGS, Setting, SettingType, SettingValue, Storage,
 };
+pub(crate) use settings::StoreLimits;
 pub use settings::{Eviction, Settings, SettingsChange, UnknownEviction};
 pub use shard::ShardChange;
 pub(crate) use shard::{

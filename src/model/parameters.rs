@@ -13,8 +13,8 @@ pub(crate) enum Parameter {
     IdleSeconds = 2,
     /// Maximum milliseconds of a script; 0: the longest possible time.
     ScriptMillis = 3,
-    /// Has a value once an admin has chosen the policy `lru`, which is also the default.
-    LruChosen = 4,
+    /// Has a value once an admin or the configuration has named the eviction policy of this shard.
+    PolicyNamed = 4,
     /// 0 if plain ports reject CLUSTER. From level 8 on.
     AnnounceCluster = 5,
 }
@@ -25,7 +25,7 @@ impl Parameter {
         Parameter::SlowEntries,
         Parameter::IdleSeconds,
         Parameter::ScriptMillis,
-        Parameter::LruChosen,
+        Parameter::PolicyNamed,
         Parameter::AnnounceCluster,
     ];
 
@@ -35,7 +35,7 @@ impl Parameter {
             Parameter::SlowMicros => -1..=i64::MAX,
             Parameter::AnnounceCluster => 0..=1,
             Parameter::IdleSeconds => 0..=i32::MAX as i64,
-            Parameter::SlowEntries | Parameter::ScriptMillis | Parameter::LruChosen => 0..=i64::MAX,
+            Parameter::SlowEntries | Parameter::ScriptMillis | Parameter::PolicyNamed => 0..=i64::MAX,
         }
     }
 

@@ -30,7 +30,7 @@ pub(crate) const SETTINGS: &[Setting] = &[
         name: Some("eviction"),
         title: "Eviction policy",
         redis_names: &["maxmemory-policy"],
-        seed: Some(Seed { key: "store.eviction", default: "lru" }),
+        seed: Some(Seed { key: "store.eviction", default: "noeviction" }),
         help: "Eviction policy when a limit is reached: `lru`, `lfu`, `allkeys-random`, `volatile-lru`, `volatile-lfu`, \
                `volatile-random`, `volatile-ttl` or `noeviction`",
         ..row(SettingType::Policy, Level::FIRST, Storage::Policy)
@@ -110,7 +110,7 @@ pub(crate) struct Setting {
     pub(crate) storage: Storage,
 }
 
-/// The configuration key that gives a new cluster its first value.
+/// Its key in the configuration, which gives a new cluster its first value, and changes that later.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Seed {
     pub(crate) key: &'static str,

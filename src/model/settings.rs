@@ -3,6 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
+use super::Policy;
 use super::limits::DEFAULT_MAX_VALUE_BYTES;
 
 /// The choice of the entry that makes room when the store is full.
@@ -75,6 +76,7 @@ pub struct Settings {
     pub voters: u64,
 }
 
+/// The settings of a store before its first log entry. Replay depends on them, so they are not those of a new cluster.
 impl Default for Settings {
     fn default() -> Settings {
         Settings {
@@ -85,6 +87,14 @@ impl Default for Settings {
             voters: 0,
         }
     }
+}
+
+/// The settings of a shard that decide about evictions. 0 is no limit.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct StoreLimits {
+    pub(crate) max_bytes: u64,
+    pub(crate) max_keys: u64,
+    pub(crate) policy: Policy,
 }
 
 /// New values for settings; `None` changes nothing.

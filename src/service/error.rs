@@ -16,6 +16,9 @@ pub(super) const NOT_AN_INTEGER: Error = Error::NotAnInteger("the value is not a
 /// The sum is too large.
 pub(super) const OVERFLOW: Error = Error::NotAnInteger("the sum would overflow a 64-bit integer");
 
+const NO_MEMORY: &str = "the store is full and its eviction policy cannot free enough memory for this write, or the \
+                         container of a node is full";
+
 /// Why a request was not served.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
@@ -87,11 +90,9 @@ pub enum Error {
         /// Seconds after which to try again.
         retry_after_s: u32,
     },
-    /// The store is full and its eviction policy makes no room, or the container of a node is full.
-    #[error(
-        "the store is full and its eviction policy cannot free enough memory for this write, or the container of a node is full"
-    )]
-    OutOfMemory,
+    /// The store is full, and this is the advice for it. Without one, the container of a node may be the cause.
+    #[error("{}", .0.as_ref().map_or_else(|| NO_MEMORY.to_owned(), |advice| format!("the {}{advice}", Failure::BEFORE_ADVICE)))]
+    OutOfMemory(Option<String>),
     /// The log cannot grow: the disk is full.
     #[error("the disk is full: writes are rejected until there is free space")]
     OutOfDisk,
@@ -185,7 +186,7 @@ impl Error {
             Error::Unauthenticated | Error::WrongPassword => Code::Unauthenticated,
             Error::Forbidden | Error::NeedsSession => Code::Forbidden,
             Error::RateLimited { .. } => Code::RateLimited,
-            Error::OutOfMemory => Code::OutOfMemory,
+            Error::OutOfMemory(_) => Code::OutOfMemory,
             Error::OutOfDisk => Code::OutOfDisk,
             Error::NoLeader => Code::NoLeader,
             Error::Overloaded => Code::Overloaded,
@@ -228,7 +229,9 @@ impl Error {
             Code::Unavailable => Error::Unreachable(text),
             Code::Unauthenticated => Error::Unauthenticated,
             Code::Forbidden => Error::Forbidden,
-            Code::OutOfMemory => Error::OutOfMemory,
+            Code::OutOfMemory => Error::OutOfMemory(
+                text.split_once(Failure::BEFORE_ADVICE).map(|(_, advice)| advice.to_owned()),
+            ),
             Code::OutOfDisk => Error::OutOfDisk,
             Code::NoLeader => Error::NoLeader,
             Code::Overloaded | Code::RateLimited => Error::Overloaded,
@@ -272,6 +275,9 @@ impl From<Error> for Failure {
                 format!("MOVED {slot} {}", address.replace(['[', ']'], "")),
             );
         }
+        if let Error::OutOfMemory(advice) = error {
+            return Failure::full_store(advice);
+        }
         let word = match error.code() {
             _ if error == Error::WrongPassword => return Failure::WRONG_PASSWORD,
             _ if error.outage() == Some(Outage::CutOff) || matches!(error, Error::ShardDown(_)) => {
@@ -281,7 +287,6 @@ impl From<Error> for Failure {
             Code::CrossSlot => return Failure::CROSS_SLOT,
             Code::Unauthenticated => return Failure::NO_LOGIN,
             Code::Forbidden => return Failure::NO_ACCESS,
-            Code::OutOfMemory => return Failure::OUT_OF_MEMORY,
             Code::WrongType => return Failure::WRONG_TYPE,
             Code::ValueTooLarge => return Failure::TOO_LONG,
             Code::NoLeader | Code::Overloaded => "TRYAGAIN",
@@ -487,9 +492,13 @@ mod tests {
     fn only_an_unknown_outcome_and_a_defect_may_have_been_applied() {
         assert_eq!(Error::UnknownOutcome.applied(), Applied::Unknown);
         assert_eq!(Error::Internal.applied(), Applied::Unknown);
-        for error in
-            [Error::NoLeader, Error::Overloaded, Error::OutOfDisk, Error::OutOfMemory, Error::NotFound(None)]
-        {
+        for error in [
+            Error::NoLeader,
+            Error::Overloaded,
+            Error::OutOfDisk,
+            Error::OutOfMemory(None),
+            Error::NotFound(None),
+        ] {
             assert_eq!(error.applied(), Applied::No, "{error}");
         }
     }

@@ -110,4 +110,3 @@ pub use crate::raft::{
     entry_bytes,
 };
 pub(crate) use accounts::AdminPassword;
-pub(crate) use cluster::StoreLimits;

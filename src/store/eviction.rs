@@ -22,7 +22,7 @@ use super::hash::words;
 use super::level::{EVICT_STEPS, WEIGHT_UNIT};
 use super::limits::Need;
 use super::state::Store;
-use crate::model::{Ceiling, Class, Eviction, Feature, Key, Policy, Reason, Touch};
+use crate::model::{Ceiling, Class, Eviction, Feature, Key, Parameter, Policy, Reason, StoreLimits, Touch};
 use crate::store::keyspace::{Keyspace, Place, Totals, cost_of};
 
 impl Store {
@@ -34,6 +34,26 @@ impl Store {
     /// The eviction policy.
     pub(crate) fn policy(&self) -> Policy {
         self.refined(self.settings.eviction)
+    }
+
+    /// Whether somebody has chosen the policy. A log may have `lru` as a default, which counts as chosen beside a limit,
+    /// because a working cache must go on. Apply never asks this.
+    pub(crate) fn is_policy_named(&self) -> bool {
+        match self.policy() {
+            _ if self.registry.parameter(Parameter::PolicyNamed).is_some() => true,
+            Policy::NoEviction => false,
+            Policy::Lru => self.settings.max_bytes > 0 || self.settings.max_keys > 0,
+            _ => true,
+        }
+    }
+
+    /// The limits, and the policy that holds at a limit: `noeviction`, unless another one is named.
+    pub(crate) fn store_limits(&self) -> StoreLimits {
+        StoreLimits {
+            max_bytes: self.settings.max_bytes,
+            max_keys: self.settings.max_keys,
+            policy: if self.is_policy_named() { self.policy() } else { Policy::NoEviction },
+        }
     }
 
     fn refined(&self, base: Eviction) -> Policy {

@@ -78,6 +78,7 @@ impl Store {
             now: self.now,
             level: self.level,
             max_value_bytes: self.settings.max_value_bytes,
+            store_limits: self.store_limits(),
             hasher: self.databases[Database::DEFAULT].index.hasher(),
         }
     }

@@ -1,4 +1,4 @@
-//! The health line on every page: the leader, whether a node can fail now, and whether backups fail.
+//! The health line on every page: the leader, whether a node can fail now, and the alarms.
 //!
 //! Behind a proxy each request may reach another node, so the line names its node only if that knows no leader.
 
@@ -9,7 +9,7 @@ use std::time::Duration;
 use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout};
 
-use crate::model::{NodeId, Principal};
+use crate::model::{NodeId, Policy, Principal};
 use crate::service::{Cluster, ClusterView, Kv, Latencies, Quorum, ShardsView};
 
 /// Longest age of the health line. Many open pages share it, because each question costs the leader an answer.
@@ -17,6 +17,9 @@ const FRESH: Duration = Duration::from_millis(900);
 
 /// Longest wait of a page for the leader's answer.
 const PATIENCE: Duration = Duration::from_millis(900);
+
+/// A store that evicts nothing gets an alarm from this share of a limit on, as it gets an alert.
+const NEARLY_FULL_PERCENT: u64 = 90;
 
 /// How good a message is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -46,13 +49,15 @@ pub(super) struct Health {
     pub(super) detail: String,
     /// The reason why scheduled backups fail; empty if they do not.
     pub(super) backups: String,
+    /// The advice for a store that is about to reject writes; empty if none is.
+    pub(super) memory: String,
 }
 
 impl Health {
     /// The line of a node that still starts.
     pub(super) fn starting() -> Health {
         let (headline, detail) = ("Starting".to_owned(), "this node is recovering its data".to_owned());
-        Health { tone: Tone::Warning, headline, detail, backups: String::new() }
+        Health { tone: Tone::Warning, headline, detail, backups: String::new(), memory: String::new() }
     }
 
     fn of(view: &ClusterView) -> Health {
@@ -76,7 +81,7 @@ impl Health {
                 }
             }
         };
-        Health { tone, headline, detail, backups: String::new() }
+        Health { tone, headline, detail, backups: String::new(), memory: String::new() }
     }
 
     fn with_slow_nodes(self, latencies: &Latencies) -> Health {
@@ -100,6 +105,22 @@ impl Health {
         };
         Health { tone: Tone::Bad, headline: format!("{headline} · {down}"), ..self }
     }
+}
+
+/// Describes the fullest shard that evicts nothing, if that is nearly full.
+fn nearly_full(all: &ShardsView) -> Option<String> {
+    let shares = all.shards.iter().filter_map(|shard| {
+        let status = shard.status?;
+        let limits = status.limits.filter(|limits| limits.policy == Policy::NoEviction)?;
+        let of_bytes = (100 * status.bytes).checked_div(limits.max_bytes);
+        let of_keys = (100 * status.keys).checked_div(limits.max_keys);
+        Some((of_bytes.max(of_keys)?, shard.id, limits))
+    });
+    let (percent, id, limits) = shares
+        .filter(|(percent, ..)| *percent >= NEARLY_FULL_PERCENT)
+        .max_by_key(|(percent, ..)| *percent)?;
+    let store = if all.shards.len() > 1 { format!("shard {id}") } else { "the store".to_owned() };
+    Some(format!("{store} is {percent} % full, and rejects writes that do not fit: {}.", limits.advice()?))
 }
 
 /// Short names of the members: the first label of the host name where it is unique, else the peer address.
@@ -187,7 +208,16 @@ impl Pulse {
                     let own = kv.stats(&Principal::Node).map(|stats| names.of_node(stats.node.node));
                     let detail = own.map_or_else(|_| String::new(), |own| format!("as seen by {own}"));
                     let headline = "The leader does not respond".to_owned();
-                    (Health { tone: Tone::Warning, headline, detail, backups: String::new() }, names)
+                    (
+                        Health {
+                            tone: Tone::Warning,
+                            headline,
+                            detail,
+                            backups: String::new(),
+                            memory: String::new(),
+                        },
+                        names,
+                    )
                 }
             };
         let health = match kv.resharding.several_shards() {
@@ -195,7 +225,11 @@ impl Pulse {
             None => health,
         };
         let backups = kv.backups.failure().unwrap_or_default();
-        let health = Health { backups, ..health };
+        let health = Health {
+            backups,
+            memory: nearly_full(&kv.resharding.known_shards()).unwrap_or_default(),
+            ..health
+        };
         last.insert(Seen { at: Instant::now(), health, names }).clone()
     }
 }

@@ -127,5 +127,5 @@ impl Listener {
 }
 
 fn told(health: &Health) -> Value {
-    json!({ "tone": health.tone.name(), "headline": health.headline, "detail": health.detail, "backups": health.backups })
+    json!({ "tone": health.tone.name(), "headline": health.headline, "detail": health.detail, "backups": health.backups, "memory": health.memory })
 }

@@ -53,7 +53,7 @@ pub(crate) const LAYERS: &[Layer] = &[
     // The store in one file.
     ("snapshot", "bucket store wal sizing clock model disk"),
     // The Redis commands, as functions of a view of the keys.
-    ("commands", "rdb store model"),
+    ("commands", "rdb store model text"),
     // The file and payload format of Redis.
     ("rdb", "store model"),
     // The deterministic core: values in, outcomes out. The allocator steers only defragmentation.

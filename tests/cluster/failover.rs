@@ -90,7 +90,10 @@ fn a_paused_leader_answers_nothing_old_and_rejoins() {
 /// Goal: the least recently used key is evicted first, although the leader that knew of the reads is dead.
 #[test]
 fn the_order_of_eviction_goes_on_through_failover() {
-    let places = Cluster::of(3, 3).with("store.max_keys", "40").with("cluster.state_hash_every", "10");
+    let places = Cluster::of(3, 3)
+        .with("store.max_keys", "40")
+        .with("store.eviction", "lru")
+        .with("cluster.state_hash_every", "10");
     let mut nodes = places.start_all();
     settled(&nodes[0], 3, 3);
     for n in 0..40 {

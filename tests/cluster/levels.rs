@@ -26,7 +26,7 @@ fn a_new_cluster_begins_at_the_highest_level_of_all_founders() {
     let nodes = places.start_all();
     settled(&nodes[0], 3, 3);
     eventually("it is at the newest level", || (cluster(&nodes[0])["level"] == NEW).then_some(()));
-    let places = Cluster::of(3, 3).with("store.eviction", "lfu");
+    let places = Cluster::of(3, 3).with("store.eviction", "lfu").with("store.max_keys", "1000");
     let starting = [places.try_begin(0, &[]), places.try_begin(1, &OLD_VERSION), places.try_begin(2, &[])];
     let nodes = starting.map(|node| node.join().expect("no panic").expect("it starts"));
     settled(&nodes[0], 3, 3);

@@ -132,8 +132,10 @@ fn two_shards(bytes: usize, settings: &[(&str, &str)]) -> ([Shard; 2], Vec<u64>)
 #[test]
 fn all_shards_restore_into_one_cluster() {
     const BYTES: usize = 20_000;
-    let ([mut first, second], versions) =
-        two_shards(BYTES, &[("store.max_keys", "130"), ("store.max_bytes", "8MiB")]);
+    let ([mut first, second], versions) = two_shards(
+        BYTES,
+        &[("store.max_keys", "130"), ("store.max_bytes", "8MiB"), ("store.eviction", "lru")],
+    );
     let mut link = Link::to_node(&mut first.node);
     let long = "x".repeat(20_000);
     for n in 0..8 {

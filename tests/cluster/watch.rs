@@ -202,7 +202,8 @@ fn write(address: SocketAddr, random: &mut SmallRng) -> bool {
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs LD_PRELOAD")]
 fn a_hopping_watcher_rebuilds_the_store() {
-    let places = places().with("store.max_keys", "20").with("auth.max_stale_ms", "2000");
+    let places =
+        places().with("store.max_keys", "20").with("store.eviction", "lru").with("auth.max_stale_ms", "2000");
     let network = Network::between(&places);
     let mut nodes = network.start_all(&places);
     let addresses = Mutex::new(nodes.iter().map(Node::address).collect::<Vec<_>>());

@@ -328,9 +328,19 @@ fn an_unapplied_entry_holds_back_the_reads_that_it_changes() {
         ("SET a 1", "SWAPDB 0 1", "GET a", false),
         ("SET a 1", "SET b 2", "DBSIZE", false),
         ("SET a 1 PX 100", "SET b 2", "GET a", false),
-        ("CONFIG SET maxmemory 150;SET a 1", "SET b 2", "GET a", false),
-        ("CONFIG SET maxmemory 290;MSET old 1 older 1;SET a 1", "SET b 2", "GET a", true),
-        ("CONFIG SET maxmemory 220;SET old 1;SET a 1", "MSET b 2 old 2", "GET a", false),
+        ("CONFIG SET maxmemory 150 maxmemory-policy allkeys-lru;SET a 1", "SET b 2", "GET a", false),
+        (
+            "CONFIG SET maxmemory 290 maxmemory-policy allkeys-lru;MSET old 1 older 1;SET a 1",
+            "SET b 2",
+            "GET a",
+            true,
+        ),
+        (
+            "CONFIG SET maxmemory 220 maxmemory-policy allkeys-lru;SET old 1;SET a 1",
+            "MSET b 2 old 2",
+            "GET a",
+            false,
+        ),
     ];
     for (before, write, read, is_served) in cases {
         with_rig(1, [100; HOSTS], async |rig, _| {

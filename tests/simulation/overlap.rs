@@ -65,7 +65,7 @@ fn reads_do_not_queue_behind_each_other() {
 #[test]
 fn a_round_replies_as_if_it_had_waited() {
     let large = format!("SET large {}", "v".repeat(830));
-    let full = "CONFIG SET maxmemory 1000;RPUSH q 7;RPUSH r 1";
+    let full = "CONFIG SET maxmemory 1000 maxmemory-policy allkeys-lru;RPUSH q 7;RPUSH r 1";
     let cases: [(&str, &str, &[Reply]); 8] = [
         ("SET a 1", "SET a 123;APPEND a 4", &[Null, Number(4)]),
         ("RPUSH q 7", "RPUSH q 8;DEL q;RPUSH q 9", &[Number(2), Number(1), Number(1)]),

@@ -7,9 +7,8 @@ use crate::cli::client::http::document;
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::terminal::figures::{member_warnings, text};
 use crate::cli::terminal::output;
-use crate::model::Policy;
+use crate::model::{Policy, StoreLimits};
 use crate::raft::NOT_APPLIED;
-use crate::service::StoreLimits;
 
 const PATH: &str = "/v1/cluster/settings";
 

@@ -103,8 +103,8 @@ fn set_in_registry(
     view.rights().as_role(Role::Admin).map_err(Fault::Denied)?;
     let setting = Setting::in_redis(request.word(2)).ok_or(Failure::SYNTAX)?;
     let (change, since) = match (setting.storage, parse_setting(setting, request.word(3))) {
-        // The policy itself is not in the registry: see `Parameter::LruChosen`.
-        (Storage::Policy, _) => (RegistryChange::Parameter(Parameter::LruChosen, Some(1)), Level::TAGS),
+        // The policy itself is not in the registry: see `Parameter::PolicyNamed`.
+        (Storage::Policy, _) => (RegistryChange::Parameter(Parameter::PolicyNamed, Some(1)), Level::TAGS),
         (_, value) => (
             value.ok().and_then(|value| setting.registry_change(value)).ok_or(Failure::SYNTAX)?,
             setting.since,

@@ -52,6 +52,8 @@ impl Failure {
     /// The store is full.
     pub(crate) const OUT_OF_MEMORY: Failure =
         Failure::coded(Code::OutOfMemory, "OOM command not allowed when used memory > 'maxmemory'.");
+    /// In the errors of every interface, the advice for a full store follows these words.
+    pub(crate) const BEFORE_ADVICE: &str = "store is full: ";
     /// Clients know the first words.
     pub(crate) const CONTAINER_FULL: Failure = Failure::coded(
         Code::OutOfMemory,
@@ -83,6 +85,13 @@ impl Failure {
 
     pub(crate) fn with_code(code: Code, text: String) -> Failure {
         Failure { code, text: Cow::Owned(text) }
+    }
+
+    /// The store is full. Clients know the first sentence.
+    pub(crate) fn full_store(advice: Option<String>) -> Failure {
+        let Some(advice) = advice else { return Failure::OUT_OF_MEMORY };
+        let text = format!("{} The {}{advice}", Failure::OUT_OF_MEMORY.text, Failure::BEFORE_ADVICE);
+        Failure::with_code(Code::OutOfMemory, text)
     }
 
     /// A command with too few or too many words. `name` is `get`, or `client|list`.
@@ -161,7 +170,7 @@ impl From<Fault> for Failure {
                 Code::OutOfMemory,
                 "OOM the command needs more memory than the node has free below its memory limit",
             ),
-            Fault::OutOfMemory => Failure::OUT_OF_MEMORY,
+            Fault::OutOfMemory(limits) => Failure::full_store(limits.advice()),
             Fault::ContainerFull => Failure::CONTAINER_FULL,
             Fault::CrossSlot => Failure::CROSS_SLOT,
             Fault::Misrouted(_) | Fault::Denied(Denial::Misrouted) => {

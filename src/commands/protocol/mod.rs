@@ -3,6 +3,7 @@
 mod args;
 mod double;
 mod failure;
+mod full_store;
 mod output;
 mod request;
 mod tokens;

@@ -12,7 +12,9 @@ use std::iter::repeat_n;
 use std::vec;
 
 use crate::commands::protocol::{Failure, Output};
-use crate::model::{Answer, Command, Condition, Feature, Found, Item, Level, Outcome, Query, Timestamp};
+use crate::model::{
+    Answer, Command, Condition, Feature, Found, Item, Level, Outcome, Query, StoreLimits, Timestamp,
+};
 use crate::store::{Fault, View};
 
 /// Queries and commands of the store.
@@ -98,12 +100,14 @@ pub(crate) struct Results {
     outcomes: vec::IntoIter<Outcome>,
     /// Cluster time at which the deadlines are read.
     pub(crate) now: Timestamp,
+    /// The limits of the store, if it has rejected a command.
+    pub(crate) exceeded: Option<StoreLimits>,
 }
 
 impl Results {
     /// The results in the order of the plan.
     pub(crate) fn new(answers: Vec<Answer>, outcomes: Vec<Outcome>, now: Timestamp) -> Results {
-        Results { answers: answers.into_iter(), outcomes: outcomes.into_iter(), now }
+        Results { answers: answers.into_iter(), outcomes: outcomes.into_iter(), now, exceeded: None }
     }
 
     /// The next value, unless its key holds a collection.
@@ -125,8 +129,10 @@ impl Results {
 
     /// The next outcome, unless it is an error.
     pub(crate) fn outcome(&mut self) -> Result<Outcome, Failure> {
-        let outcome = self.outcomes.next().unwrap_or(Outcome::Aborted);
-        Failure::of_outcome(&outcome).map_or(Ok(outcome), Err)
+        match self.outcomes.next().unwrap_or(Outcome::Aborted) {
+            Outcome::OutOfMemory => Err(Failure::full_store(self.exceeded.and_then(StoreLimits::advice))),
+            outcome => Failure::of_outcome(&outcome).map_or(Ok(outcome), Err),
+        }
     }
 
     /// The next outcomes, or the first error among them.

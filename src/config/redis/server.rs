@@ -349,7 +349,6 @@ impl RedisServer {
     }
 
     fn read_cluster_settings(&mut self, given: &Directives) -> Result<(), Error> {
-        self.set("store.eviction", "noeviction", Origin::Default);
         self.set("scripts.max_time_ms", SCRIPT_MILLIS, Origin::Default);
         for setting in SETTINGS {
             let Some((name, text)) =

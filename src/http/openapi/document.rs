@@ -189,7 +189,7 @@ fn sample(code: Code) -> Option<Error> {
         Code::Unauthenticated => Error::Unauthenticated,
         Code::Forbidden => Error::Forbidden,
         Code::RateLimited => Error::RateLimited { retry_after_s: 4 },
-        Code::OutOfMemory => Error::OutOfMemory,
+        Code::OutOfMemory => Error::OutOfMemory(None),
         Code::OutOfDisk => Error::OutOfDisk,
         Code::NoLeader => Error::NoLeader,
         Code::Overloaded => Error::Overloaded,

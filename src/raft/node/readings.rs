@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering;
 
 use super::group::Group;
 use super::handle::Node;
-use crate::model::{Class, Database, Key, Parameter, Policy};
+use crate::model::{Class, Database, Key, Parameter, Policy, StoreLimits};
 
 /// Facts about the store of this node, without a barrier.
 #[derive(Clone, Copy)]
@@ -50,7 +50,15 @@ impl Readings<'_> {
     }
 
     pub(crate) fn eviction_policy(self) -> Policy {
-        self.group.replica.store.read().policy()
+        self.store_limits().policy
+    }
+
+    pub(crate) fn store_limits(self) -> StoreLimits {
+        self.group.replica.store.read().store_limits()
+    }
+
+    pub(crate) fn is_policy_named(self) -> bool {
+        self.group.replica.store.read().is_policy_named()
     }
 
     /// The class that a key had, if this node remembers its eviction.

@@ -262,7 +262,7 @@ fn human(bytes: u64) -> String {
 
 /// The policy that clients see. Libraries refuse to work or warn unless it is `noeviction`, the default of Redis.
 pub(super) fn reported_policy(kv: &Kv, database: Database) -> &'static str {
-    if kv.eviction.known_rules().never_evicts(database) || kv.settings.has_idle_default_policy() {
+    if kv.eviction.known_rules().never_evicts(database) {
         "noeviction"
     } else {
         kv.eviction_policy().redis_name()

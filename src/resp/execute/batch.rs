@@ -110,13 +110,16 @@ impl<'a> Batch<'a> {
             }
             // By itself, a command may find room, be small enough, use only keys that are open to the user, or need no
             // key that others keep changing.
-            Err(Error::OutOfMemory | Error::InvalidArgument(_) | Error::Forbidden | Error::Conflict(_))
-                if calls.len() > 1 =>
-            {
+            Err(
+                Error::OutOfMemory(_) | Error::InvalidArgument(_) | Error::Forbidden | Error::Conflict(_),
+            ) if calls.len() > 1 => {
                 return Rest::Rejected(calls);
             }
             Err(error) => {
-                let failure = if error == Error::OutOfMemory { out_of_memory(session) } else { error.into() };
+                let failure = match error {
+                    Error::OutOfMemory(_) => out_of_memory(session, error.into()),
+                    _ => error.into(),
+                };
                 let first = output.end();
                 calls.iter().for_each(|_| output.fail(&failure));
                 // All commands end as the first one does.
@@ -130,9 +133,9 @@ impl<'a> Batch<'a> {
 }
 
 /// The reply to a write that has found no memory. It names the container if that of this node is the cause.
-pub(super) fn out_of_memory(session: &Session) -> Failure {
+pub(super) fn out_of_memory(session: &Session, failure: Failure) -> Failure {
     let is_container_full = session.shared.gate.kv().is_ok_and(|kv| kv.is_container_full());
-    if is_container_full { Failure::CONTAINER_FULL } else { Failure::OUT_OF_MEMORY }
+    if is_container_full { Failure::CONTAINER_FULL } else { failure }
 }
 
 /// Counts the commands that have replies.

@@ -213,7 +213,7 @@ fn rejection(session: &mut Session, failure: Failure) -> Failure {
     match failure.code {
         _ if failure == Failure::CONTAINER_FULL => abort(session, &failure),
         Code::OutOfMemory => {
-            let failure = super::batch::out_of_memory(session);
+            let failure = super::batch::out_of_memory(session, failure);
             abort(session, &failure)
         }
         _ => failure,

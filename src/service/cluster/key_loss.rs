@@ -1,15 +1,7 @@
 //! The rule of `keep_keys`: which changes of the limits can cost keys. The command line and the nodes both ask it.
 
-use crate::model::Policy;
+use crate::model::{Policy, StoreLimits};
 use crate::text::{grouped, readable_bytes};
-
-/// The settings of a shard that decide about evictions. 0 is no limit.
-#[derive(Clone, Copy)]
-pub(crate) struct StoreLimits {
-    pub(crate) max_bytes: u64,
-    pub(crate) max_keys: u64,
-    pub(crate) policy: Policy,
-}
 
 impl StoreLimits {
     /// How a change to the `new` limits endangers a store of this size, if it does.

@@ -13,7 +13,6 @@ mod shards;
 pub(crate) use clients::NoReply;
 pub use condition::{MemberState, Quorum};
 pub(crate) use eviction::{EvictionAdmin, EvictionView};
-pub(crate) use key_loss::StoreLimits;
 pub(crate) use members::Members;
 pub use members::{ClusterView, MAX_VOTERS};
 pub(crate) use probes::Probes;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::settings::ClusterSettings;
-use crate::model::{Parameter, Policy};
+use crate::model::Parameter;
 use crate::service::stats::StatsHistory;
 
 /// The entries of SLOWLOG until CONFIG SET changes that.
@@ -40,12 +40,5 @@ impl ClusterSettings {
     pub(crate) fn script_millis(&self) -> i64 {
         let configured = || self.node.scripts().config().max_time.as_millis() as i64;
         self.parameter(Parameter::ScriptMillis).unwrap_or_else(configured)
-    }
-
-    /// Whether the store has neither a limit nor a policy that an admin has chosen. It then evicts nothing.
-    pub(crate) fn has_idle_default_policy(&self) -> bool {
-        let settings = self.node.settings();
-        (self.node.readings().eviction_policy(), settings.max_bytes, settings.max_keys) == (Policy::Lru, 0, 0)
-            && self.parameter(Parameter::LruChosen).is_none()
     }
 }

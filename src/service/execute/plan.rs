@@ -14,8 +14,8 @@ use crate::commands::{
 };
 use crate::model::limits::{MAX_TRANSACTION_BYTES, MAX_TRANSACTION_COMMANDS, MAX_VALUE_BYTES};
 use crate::model::{
-    Answer, Check, Command, Condition, FailedCheck, Feature, Key, Mode, Outcome, Query, Rules, Timestamp,
-    Transaction, TransactionTooLarge, Version,
+    Answer, Check, Command, Condition, FailedCheck, Feature, Key, Mode, Outcome, Query, Rules, StoreLimits,
+    Timestamp, Transaction, TransactionTooLarge, Version,
 };
 use crate::raft::Reply;
 use crate::service::error::Error;
@@ -42,6 +42,7 @@ pub(crate) struct Planned {
     protocol: Protocol,
     /// The writes.
     counts: Counts,
+    exceeded: Option<StoreLimits>,
 }
 
 impl Executed {
@@ -67,19 +68,13 @@ impl Executed {
             Executed::Evaluated(replies) => replies.len(),
         }
     }
-
-    fn new(shapes: Shapes, reply: Reply, protocol: Protocol, counts: Counts) -> Executed {
-        if reply.failed_check.is_some() {
-            return Executed::Evaluated(Box::new(Replies { saw_change: true, ..Replies::default() }));
-        }
-        Executed::Planned(Box::new(Planned { shapes, reply, protocol, counts }))
-    }
 }
 
 impl Planned {
     /// Writes the replies. Calls `written` after each, with its start in the output.
     pub(crate) fn write(self, output: &mut Output, mut written: impl FnMut(&Output, usize)) {
         let mut results = Results::new(self.reply.answers, self.reply.outcomes, self.reply.now);
+        results.exceeded = self.exceeded;
         for shape in &self.shapes {
             let start = output.end();
             match shape {
@@ -120,12 +115,12 @@ impl Executor {
                 Ok(None)
             }
             // By itself, a command may find free space, be small enough, or use only keys that are open to the user.
-            Err(Error::OutOfMemory | Error::InvalidArgument(_) | Error::Forbidden)
+            Err(Error::OutOfMemory(_) | Error::InvalidArgument(_) | Error::Forbidden)
                 if calls.len() > 1 && !job.terms.is_atomic =>
             {
                 Ok(None)
             }
-            result => Ok(result?.map(|reply| Executed::new(shapes, reply, job.terms.protocol, counts))),
+            result => Ok(result?.map(|reply| self.executed(shapes, reply, job.terms.protocol, counts))),
         }
     }
 
@@ -135,7 +130,16 @@ impl Executor {
         let is_whole =
             (plan.commands.len(), plan.queries.len()) == (reply.outcomes.len(), reply.answers.len());
         (is_whole || reply.failed_check.is_some())
-            .then(|| Executed::new(shapes, reply, terms.protocol, writes_of(&plan)).into_replies())
+            .then(|| self.executed(shapes, reply, terms.protocol, writes_of(&plan)).into_replies())
+    }
+
+    fn executed(&self, shapes: Shapes, reply: Reply, protocol: Protocol, counts: Counts) -> Executed {
+        if reply.failed_check.is_some() {
+            return Executed::Evaluated(Box::new(Replies { saw_change: true, ..Replies::default() }));
+        }
+        let is_full = reply.outcomes.iter().any(|outcome| matches!(outcome, Outcome::OutOfMemory));
+        let exceeded = is_full.then(|| self.node.readings().store_limits());
+        Executed::Planned(Box::new(Planned { shapes, reply, protocol, counts, exceeded }))
     }
 
     fn plan(&self, calls: &[Call<'_>], terms: &Terms) -> Option<(Plan, Shapes)> {
@@ -277,7 +281,11 @@ impl Executor {
         let is_rejected = may_split
             && total.failed_check.is_none()
             && total.outcomes.iter().all(|outcome| *outcome == Outcome::OutOfMemory);
-        if is_rejected { Err(Error::OutOfMemory) } else { Ok(total) }
+        if is_rejected {
+            Err(Error::OutOfMemory(self.node.readings().store_limits().advice()))
+        } else {
+            Ok(total)
+        }
     }
 }
 

@@ -101,7 +101,7 @@ impl Executor {
         reads: &[(usize, Query)],
     ) -> Result<usize, Error> {
         if !self.node.memory().has_memory_for(transaction) {
-            return Err(Error::OutOfMemory);
+            return Err(Error::OutOfMemory(None));
         }
         if reads.is_empty() {
             return Ok(0);

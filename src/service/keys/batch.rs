@@ -253,7 +253,7 @@ impl Plan {
             if let Some(error) = failure(outcome, max_value_bytes) {
                 return Err(match error {
                     // Room is judged for the batch as a whole.
-                    Error::OutOfMemory => error,
+                    Error::OutOfMemory(_) => error,
                     error => self.step(n, Kind::commands, error),
                 });
             }
@@ -305,7 +305,7 @@ fn failure(outcome: &Outcome, max_value_bytes: u64) -> Option<Error> {
         Outcome::Overflow => OVERFLOW,
         Outcome::WrongType => Error::WrongType,
         Outcome::ValueTooLarge => Error::ValueTooLarge { limit_bytes: max_value_bytes },
-        Outcome::OutOfMemory => Error::OutOfMemory,
+        Outcome::OutOfMemory => Error::OutOfMemory(None),
         Outcome::Denied(denial) => (*denial).into(),
         _ => return None,
     })
@@ -388,7 +388,7 @@ mod tests {
         let failed = plan().results(reply(vec![Outcome::NotAnInteger, Outcome::Aborted], None), 8);
         assert_eq!(failed, Err(Error::Step { at: 2, error: Box::new(NOT_AN_INTEGER) }));
         let failed = plan().results(reply(vec![Outcome::OutOfMemory, Outcome::OutOfMemory], None), 8);
-        assert_eq!(failed, Err(Error::OutOfMemory));
+        assert_eq!(failed, Err(Error::OutOfMemory(None)));
     }
 
     /// Goal: an addition with a time to live finds its outcome after either guess, and a wrong guess is corrected once.

@@ -18,6 +18,7 @@ impl Keys {
         let timed = self.begin(&self.counters.batch, "batch", caller, steps.first().map(Step::key));
         let context = &timed.context;
         self.shards.check_slots(steps.iter().map(|step| step.key().placed()))?;
+        let first_key = steps.first().map(Step::key).cloned();
         let mut guesses = self.guess(context, &steps).await?;
         let (plan, reply) = loop {
             let kept = if guesses.is_empty() { Vec::new() } else { steps.clone() };
@@ -43,7 +44,10 @@ impl Keys {
         for answer in &reply.answers {
             self.counters.looked_up(!matches!(answer, Answer::Value(None)));
         }
-        plan.results(reply, max_value_bytes(&self.node))
+        match (plan.results(reply, max_value_bytes(&self.node)), first_key) {
+            (Err(Error::OutOfMemory(_)), Some(key)) => Err(self.full_store(&key)),
+            (results, _) => results,
+        }
     }
 
     /// As [`Keys::batch`], for a response of one message: a batch that only reads has the limit too. Its results are

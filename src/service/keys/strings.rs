@@ -7,8 +7,8 @@ use bytes::Bytes;
 
 use crate::boxed::boxed;
 use crate::model::{
-    Answer, Check, Command, Condition, Database, Expiry, Key, Mode, Outcome, Principal, Query, Transaction,
-    Version,
+    Answer, Check, Command, Condition, Database, Expiry, Key, Mode, Outcome, Principal, Query, StoreLimits,
+    Transaction, Version,
 };
 use crate::raft::{Node, Reply};
 use crate::service::access::{AuditTrail, Authorizer};
@@ -88,7 +88,7 @@ impl Keys {
             Outcome::Written { version, created, .. } => Ok(Written { version, created }),
             Outcome::Unmet { version } => Err(Error::PreconditionFailed { version }),
             Outcome::ValueTooLarge => Err(Error::ValueTooLarge { limit_bytes: max_value_bytes(&self.node) }),
-            Outcome::OutOfMemory => Err(Error::OutOfMemory),
+            Outcome::OutOfMemory => Err(self.full_store(&key)),
             _ => Err(Error::unexpected("the outcome of a put")),
         }
     }
@@ -140,7 +140,7 @@ impl Keys {
             Outcome::NotAnInteger => Err(NOT_AN_INTEGER),
             Outcome::Overflow => Err(OVERFLOW),
             Outcome::WrongType => Err(Error::WrongType),
-            Outcome::OutOfMemory => Err(Error::OutOfMemory),
+            Outcome::OutOfMemory => Err(self.full_store(&key)),
             _ => Err(Error::unexpected("the outcome of an incr")),
         }
     }
@@ -188,6 +188,11 @@ impl Keys {
             Outcome::Cleared { keys } => Ok(keys),
             _ => Err(Error::unexpected("the outcome of a clear")),
         }
+    }
+
+    /// The error for a write of this key that does not fit.
+    pub(super) fn full_store(&self, key: &Key) -> Error {
+        Error::OutOfMemory(self.shards.limits_of(key).and_then(StoreLimits::advice))
     }
 
     /// Starts an operation: counts it, times it and sets its deadline.

@@ -175,6 +175,7 @@ impl Moves {
         let has_joined = self.change_shard(shard, join).await? == Outcome::Configured;
         if has_joined {
             self.shards.copy_accounts_to(shard, Instant::now() + ADMISSION_TIMEOUT).await?;
+            self.shards.copy_policy_to(shard, self.patience()).await?;
             let has_seeds = self.node.level().has(Feature::RegistryOperations);
             if has_seeds {
                 // The new shard may have seeds of its own.

@@ -216,7 +216,7 @@ impl<'a> Sender<'a> {
         let (attempt, number) = (self.attempt, self.chunks);
         match self.moves.change_shard(self.target, Operation::Chunk { attempt, number, imports }).await {
             Ok(Outcome::Configured) => {}
-            Ok(Outcome::OutOfMemory) | Err(Error::OutOfMemory) => {
+            Ok(Outcome::OutOfMemory) | Err(Error::OutOfMemory(_)) => {
                 return Err(Halt::Fail(format!("shard {} has no free memory for the keys", self.target.id)));
             }
             Ok(_) => return Err(Halt::Retry("the target has aborted the attempt".into())),

@@ -6,7 +6,7 @@ use tokio::time::Instant;
 
 use super::catalog::Moves;
 use crate::boxed::join_all;
-use crate::model::{Address, Move, NodeId, Phase, Rule, Shard, ShardId, SlotRange};
+use crate::model::{Address, Move, NodeId, Phase, Rule, Shard, ShardId, SlotRange, StoreLimits};
 use crate::raft::message::{StatusReply, StatusRequest};
 
 /// How long a view waits for each shard.
@@ -53,6 +53,8 @@ pub(crate) struct ShardStatus {
     pub(crate) bytes: u64,
     /// 0 for no limit.
     pub(crate) max_bytes: u64,
+    /// `None` from a shard of version 0.6.
+    pub(crate) limits: Option<StoreLimits>,
     staged_bytes: u64,
 }
 
@@ -134,6 +136,7 @@ impl Moves {
                 keys: status.keys,
                 bytes: status.bytes,
                 max_bytes: status.max_bytes,
+                limits: status.store_limits(),
                 staged_bytes: status.staged_bytes,
             }),
         };

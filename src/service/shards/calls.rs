@@ -257,7 +257,7 @@ impl Shards {
                 match exchange(&link, request, self.peers.tag_base(shard).is_some(), deadline).await {
                     // The member is well, but takes no request of this length now.
                     Err(CallError::Refused(Rejection::Memory)) => {
-                        return Ok(ShardReply::Error(encode_error(&Error::OutOfMemory)));
+                        return Ok(ShardReply::Error(encode_error(&Error::OutOfMemory(None))));
                     }
                     Err(CallError::Refused(Rejection::Slow)) => {
                         return Ok(ShardReply::Error(encode_error(&Error::Overloaded)));

@@ -1,4 +1,5 @@
-//! Eviction rules change in the log of shard 0, and every other shard copies them into its own.
+//! Eviction rules change in the log of shard 0, and every other shard copies them into its own. Each shard has its own
+//! policy, and a new one begins with that of shard 0.
 //!
 //! Each change names the hash of the rules that it replaces, so any node may make it, and may repeat it. `None` stands for
 //! this node's cluster, which need not be a shard.
@@ -7,9 +8,12 @@ use tokio::time::Instant;
 
 use super::directory::Shards;
 use super::wire::{MALFORMED, reply_of};
-use crate::model::{EvictionRules, Feature, Operation, Outcome, RegistryChange, Shard, ShardId};
+use crate::model::{
+    Command, EvictionRules, Feature, Key, Mode, Operation, Outcome, Parameter, Principal, RegistryChange,
+    SettingsChange, Shard, ShardId, StoreLimits, Transaction,
+};
 use crate::raft::Consistency;
-use crate::raft::message::{EvictionReply, ShardCall, StatusReply};
+use crate::raft::message::{EvictionReply, ShardCall, StatusReply, StatusRequest};
 use crate::service::context::Context;
 use crate::service::error::Error;
 use crate::service::outage::Outage;
@@ -79,6 +83,37 @@ impl Shards {
             }
         }
         Err(Error::Overloaded)
+    }
+
+    /// Gives a new shard the policy of this one, unless it has named its own.
+    pub(crate) async fn copy_policy_to(&self, shard: &Shard, deadline: Instant) -> Result<(), Error> {
+        let request = StatusRequest { is_confirmed: true, is_detailed: false };
+        if !self.status(shard, request, deadline).await?.has_default_policy {
+            return Ok(());
+        }
+        let policy = self.node.readings().eviction_policy();
+        let change = SettingsChange { eviction: Some(policy.base()), ..SettingsChange::default() };
+        let mut commands = vec![Command::Configure(change)];
+        commands.extend(policy.refinement());
+        if self.node.readings().is_policy_named() && self.node.level().has(Feature::Parameters) {
+            commands
+                .push(Operation::Registry(RegistryChange::Parameter(Parameter::PolicyNamed, Some(1))).into());
+        }
+        let transaction =
+            Transaction { mode: Mode::Multi, principal: Principal::Node, checks: Vec::new(), commands };
+        match self.write(shard, &transaction, deadline).await? {
+            Outcome::Configured => Ok(()),
+            _ => Err(Error::unexpected("the outcome of a configure")),
+        }
+    }
+
+    /// The limits of the shard that owns a key, as this node last saw them.
+    pub(crate) fn limits_of(&self, key: &Key) -> Option<StoreLimits> {
+        let map = self.known();
+        match map.as_ref().map(|map| map.owner_of(key)).filter(|owner| !self.is_own(owner)) {
+            Some(owner) => self.last_status(owner)?.store_limits(),
+            None => Some(self.node.readings().store_limits()),
+        }
     }
 
     /// Copies the rules if the last status of shard 0 shows other ones.

@@ -179,7 +179,7 @@ fn divide(result: Result<Replies, Error>, commands: impl Iterator<Item = usize>)
         // The cause may lie in the commands of one caller, or have passed.
         Err(
             Error::InvalidArgument(_)
-            | Error::OutOfMemory
+            | Error::OutOfMemory(_)
             | Error::Forbidden
             | Error::Conflict(_)
             | Error::Misrouted
@@ -226,7 +226,7 @@ mod tests {
             |ends: &[u32]| Ok(Replies { bytes: "abbcdde".into(), ends: ends.into(), ..Replies::default() });
         assert_eq!(shown(replies(&[1, 3, 4, 6, 7])), ["a bb", "c dd", "e"]);
         assert_eq!(shown(replies(&[1, 3, 4])), ["a bb", "c", "alone"]);
-        assert_eq!(shown(Err(Error::OutOfMemory)), ["alone"; 3]);
+        assert_eq!(shown(Err(Error::OutOfMemory(None))), ["alone"; 3]);
         assert_eq!(shown(Err(Error::UnknownOutcome)), ["timeout-unknown-outcome"; 3]);
     }
 }

@@ -70,6 +70,8 @@ impl Shards {
             (status.keys, status.bytes) =
                 (store.len() - u64::from(hidden.keys), store.bytes() - hidden.bytes);
             (status.max_keys, status.max_bytes) = (settings.max_keys, settings.max_bytes);
+            status.policy = Some(store.store_limits().policy as u32);
+            status.has_default_policy = !store.is_policy_named();
             status.libraries = store.registry().libraries().hash();
             status.eviction_rules = store.registry().eviction_hash();
             status.fingerprint = store.globals().fingerprint();
@@ -96,12 +98,21 @@ impl Shards {
             if self.is_own(shard) {
                 return self.change_here(operation, deadline).await;
             }
-            let call = ShardCall::Write(Work::encode(&transaction(operation), &[]));
-            let reply =
-                reply_of!(self.call(&Context::of_node(deadline), shard, call).await?, Reply)?.decode();
-            reply.and_then(|reply| reply.outcomes.first().copied()).ok_or(Error::UnknownOutcome)
+            self.write(shard, &transaction(operation), deadline).await
         })
         .await
+    }
+
+    /// Applies a transaction in another shard, and returns its first outcome.
+    pub(super) async fn write(
+        &self,
+        shard: &Shard,
+        transaction: &Transaction,
+        deadline: Instant,
+    ) -> Result<Outcome, Error> {
+        let call = ShardCall::Write(Work::encode(transaction, &[]));
+        let reply = reply_of!(self.call(&Context::of_node(deadline), shard, call).await?, Reply)?.decode();
+        reply.and_then(|reply| reply.outcomes.first().copied()).ok_or(Error::UnknownOutcome)
     }
 
     pub(crate) async fn change_here(

@@ -3,8 +3,8 @@
 use bytes::Bytes;
 
 use crate::model::{
-    Class, Condition, Denial, Edit, Elements, HashSlot, Key, Kind, Slot, Timestamp, Touch, Version,
-    shift_deadlines,
+    Class, Condition, Denial, Edit, Elements, HashSlot, Key, Kind, Slot, StoreLimits, Timestamp, Touch,
+    Version, shift_deadlines,
 };
 use crate::store::collection::Collection;
 use crate::store::hash::{value_hash, words};
@@ -28,7 +28,7 @@ pub(crate) enum Fault {
     /// The node has too little free memory to compute it.
     NoSpareMemory,
     /// The store cannot free enough space for it.
-    OutOfMemory,
+    OutOfMemory(StoreLimits),
     /// The container of a node has no memory for it, whatever the limit of the store is.
     ContainerFull,
     /// It has to open a round.

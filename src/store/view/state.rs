@@ -12,7 +12,7 @@ use super::space::Space;
 use crate::model::limits::MAX_READ_BYTES;
 use crate::model::{
     Access, Check, Database, Denial, Feature, HashSlot, Key, KeyScope, Kind, Level, Mutation, PopId,
-    ShardState, Timestamp, Touch,
+    ShardState, StoreLimits, Timestamp, Touch,
 };
 use crate::store::accounts::Permit;
 use crate::store::collection::Collection;
@@ -33,6 +33,7 @@ pub(crate) struct Basis {
     pub(crate) now: Timestamp,
     pub(crate) level: Level,
     pub(crate) max_value_bytes: u64,
+    pub(crate) store_limits: StoreLimits,
     pub(crate) hasher: SipHasher13,
 }
 
@@ -106,6 +107,7 @@ pub(crate) struct View<'a> {
     pub(super) store_now: Timestamp,
     pub(super) level: Level,
     pub(super) max_value_bytes: u64,
+    pub(super) store_limits: StoreLimits,
     pub(super) source: Option<Source<'a>>,
     pub(super) overlap: Option<Overlap<'a>>,
     pub(super) keys: KeyMap<Opened>,
@@ -196,7 +198,7 @@ impl Opened {
 impl<'a> View<'a> {
     /// A view at `now`. It allows nothing before [`View::act_as`].
     pub(crate) fn new(
-        Basis { now: store_now, level, max_value_bytes, hasher }: Basis,
+        Basis { now: store_now, level, max_value_bytes, store_limits, hasher }: Basis,
         now: Timestamp,
         space: Space,
         source: Option<Source<'a>>,
@@ -206,6 +208,7 @@ impl<'a> View<'a> {
             store_now,
             level,
             max_value_bytes,
+            store_limits,
             source,
             overlap: None,
             keys: KeyMap::new(hasher),

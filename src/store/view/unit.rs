@@ -39,7 +39,7 @@ impl View<'_> {
         }
         let fits = (shrinks || self.space.fits(self.mark.kept, drains))
             && (drains || bytes <= before || self.fits_below_ceiling());
-        if fits { Ok(()) } else { Err(self.unless_deferred(Fault::OutOfMemory)) }
+        if fits { Ok(()) } else { Err(self.unless_deferred(Fault::OutOfMemory(self.store_limits))) }
     }
 
     /// Checks that the store evicts only `victims` for the finished unit.
@@ -49,7 +49,7 @@ impl View<'_> {
                 if victims != Victims::Any
                     && !self.space.evicts_only(victims, before, &self.stored_space) =>
             {
-                Err(Fault::OutOfMemory)
+                Err(Fault::OutOfMemory(self.store_limits))
             }
             _ => Ok(()),
         }

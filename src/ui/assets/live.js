@@ -51,6 +51,8 @@ function open() {
     else show(health);
     const alarm = document.querySelector(".alarm");
     showWarning(alarm, alarm?.querySelector("span"), health.backups ?? "");
+    const memory = document.querySelector(".alarm.memory");
+    showWarning(memory, memory?.querySelector("span"), health.memory ?? "");
     const warning = document.querySelector("#unresponsive");
     showWarning(warning, warning, unresponsive ?? "");
     document.dispatchEvent(new CustomEvent("changes", { detail: changes ?? [] }));

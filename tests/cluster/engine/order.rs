@@ -61,7 +61,10 @@ fn a_counted_subscriber_gets_the_message() {
 /// Goal: an eviction in flight makes a round run again, and the round keeps the write of a client that has closed.
 #[test]
 fn a_repeated_round_keeps_the_write_of_a_closed_connection() {
-    let places = places().with("store.max_bytes", "1MiB").with("store.eviction_rules", "never prefix=jobs");
+    let places = places()
+        .with("store.max_bytes", "1MiB")
+        .with("store.eviction", "lru")
+        .with("store.eviction_rules", "never prefix=jobs");
     let [mut leader, followers @ ..] = by_role(places.start_all());
     let page = |n| format!("SET page:{n} {}", "v".repeat(50_000));
     // A write that a busy machine delays for half a second is dropped on purpose.

@@ -20,7 +20,7 @@ fn never(node: &Node) -> Value {
 /// Goal: a rule from a follower holds for all existing keys when it is acknowledged, and under the next leader.
 #[test]
 fn a_rule_holds_once_it_is_acknowledged() {
-    let places = places(3).with("store.max_keys", "60001");
+    let places = places(3).with("store.max_keys", "60001").with("store.eviction", "lru");
     let mut nodes = places.start_all();
     let leader = nodes.remove(leader_of(&nodes));
     let mut link = Link::to_node(&mut nodes[0]);
@@ -50,7 +50,12 @@ fn a_rule_holds_once_it_is_acknowledged() {
 /// restored cluster has it too.
 #[test]
 fn all_shards_and_backups_have_the_rules() {
-    let seeded = |rules| places(1).with("store.max_keys", "100").with("store.eviction_rules", rules);
+    let seeded = |rules| {
+        places(1)
+            .with("store.max_keys", "100")
+            .with("store.eviction", "lru")
+            .with("store.eviction_rules", rules)
+    };
     let (both, mut nodes) = apart([seeded("never collections"), seeded("never database=0")]);
     let mut link = Link::to_node(&mut nodes[0]);
     link.check(&[("RPUSH {a} 1", "1"), ("RPUSH {b} 1", "1")]);
@@ -74,6 +79,29 @@ fn all_shards_and_backups_have_the_rules() {
     fill(&mut link, 2_000, 1);
     link.check(&[("EXISTS {a} {b} lock{a} lock{b}", "4"), ("SET lock 1", "OK")]);
     assert_eq!(never(&restored), 5);
+}
+
+/// Goal: a further shard of a cache is a cache, also at a later limit. One that names a policy keeps it.
+#[test]
+fn a_new_shard_gets_the_policy_of_its_cluster() {
+    for (first, own, expected) in [
+        ("lru", None, "lru"),
+        ("allkeys-random", None, "allkeys-random"),
+        ("lru", Some("noeviction"), "noeviction"),
+        ("noeviction", Some("lru"), "lru"),
+    ] {
+        let further = own.into_iter().fold(places(1), |places, own| places.with("store.eviction", own));
+        let (both, mut nodes) =
+            apart([places(1).with("store.eviction", first).with("store.max_keys", "900"), further]);
+        add(&nodes[0], &both[1]);
+        rebalance(&nodes[0]);
+        assert!(nodes[1].client(&["cluster", "settings", "--max-keys", "3"]).status.success());
+        assert_eq!(nodes[1].get("/v1/cluster/settings").json()["eviction"], expected, "{first} {own:?}");
+        let replies =
+            Link::to_node(&mut nodes[0]).calls(&Vec::from_iter((0..40).map(|n| format!("SET k{n} v"))));
+        assert_eq!(replies.iter().any(|reply| reply.starts_with("-OOM")), expected == "noeviction");
+        assert_eq!(column(&shards(&nodes[0]), "keys")[1], 3);
+    }
 }
 
 #[test]
@@ -119,6 +147,7 @@ fn seeds_change_no_existing_cluster() {
 fn a_runaway_queue_can_be_drained() {
     let places = places(1)
         .with("store.max_keys", "16")
+        .with("store.eviction", "lru")
         .with("store.eviction_rules", "never prefix=queue, last prefix=lock");
     let mut node = places.start_all().remove(0);
     let mut link = Link::to_node(&mut node);

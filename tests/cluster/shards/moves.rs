@@ -165,7 +165,7 @@ fn unsuitable_changes_are_rejected() {
     let secret = tempfile::NamedTempFile::new().expect("a file");
     std::fs::write(&secret, "another-secret-of-sufficient-length\n").expect("it is writable");
     let places = [
-        places(1).with("store.max_keys", "1500"),
+        places(1).with("store.max_keys", "1500").with("store.eviction", "lru"),
         places(1),
         places(1).with("cluster.secret_file", secret.path().to_str().expect("text")),
         places(1).with("cluster.max_level", "3"),

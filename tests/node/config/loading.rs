@@ -43,7 +43,10 @@ fn defaults_are_those_of_the_layers() {
     assert_eq!(config.http, http::Config::default());
     assert_eq!(config.service, service::Config::default());
     assert_eq!(config.data_dir, Path::new("./data"));
-    assert_eq!(config.seed, Settings { max_value_bytes: 100 << 20, ..Settings::default() });
+    assert_eq!(
+        config.seed,
+        Settings { max_value_bytes: 100 << 20, eviction: Eviction::NoEviction, ..Settings::default() }
+    );
     assert_eq!(config.wal, wal::Config::default());
     assert_eq!(config.wal_keep_bytes, 256 << 20);
     assert_eq!(config.snapshot, raft::SnapshotConfig::default());

@@ -247,7 +247,7 @@ fn everything_is_removed_on_demand() {
 /// log.
 #[test]
 fn a_miss_says_why_the_key_is_gone() {
-    for node in layouts(&[("store.max_keys", "3")]) {
+    for node in layouts(&[("store.max_keys", "3"), ("store.eviction", "lru")]) {
         node.put("/v1/kv/deleted", b"v");
         node.send("DELETE", "/v1/kv/deleted", &[], b"");
         node.put("/v1/kv/expired?ttl_ms=1", b"v");

@@ -7,11 +7,12 @@ use crate::harness::{Node, eventually};
 
 const CONTAINER_BYTES: usize = 96 * MIB;
 const CACHE: (&str, &str) = ("store.max_bytes", "128MiB");
+const LRU: (&str, &str) = ("store.eviction", "lru");
 
 /// Goal: no write fails, the rules hold, the node tells of it once, and a restart evicts the same keys.
 #[test]
 fn a_cache_evicts_for_its_container() {
-    let settings = [CACHE, ("store.eviction_rules", "never prefix=lock:, last collections")];
+    let settings = [CACHE, LRU, ("store.eviction_rules", "never prefix=lock:, last collections")];
     let Some((directory, mut node, mut link)) = start_limited(CONTAINER_BYTES, &settings) else { return };
     link.check(&[("SET lock:a 1", "OK"), ("RPUSH jobs a", "1")]);
     assert_eq!(node.metric("kvorum_store_held_bytes"), 0.0);
@@ -38,7 +39,9 @@ fn a_cache_evicts_for_its_container() {
 #[test]
 fn other_stores_reject_writes() {
     for setting in [("store.eviction", "noeviction"), ("cluster.max_level", "6")] {
-        let Some((_directory, _node, mut link)) = start_limited(64 * MIB, &[CACHE, setting]) else { return };
+        let Some((_directory, _node, mut link)) = start_limited(64 * MIB, &[CACHE, LRU, setting]) else {
+            return;
+        };
         assert!(link.set_pages(0..64 * 80).unwrap_err().starts_with("-OOM"));
         assert_eq!(link.info("stats", "evicted_keys"), 0);
     }
@@ -61,7 +64,7 @@ fn a_write_must_fit_below_the_ceiling() {
 fn the_smallest_voter_sets_the_ceiling() {
     let Some(command) = limited(CONTAINER_BYTES) else { return };
     let cluster =
-        Cluster::of(3, 1).with_all(PATIENT).with(CACHE.0, CACHE.1).with("cluster.state_hash_every", "16");
+        Cluster::of(3, 1).with_all(PATIENT).with_all(&[CACHE, LRU]).with("cluster.state_hash_every", "16");
     let mut nodes = vec![cluster.start(0), cluster.start(1)];
     nodes
         .push(cluster.try_begin_as(command, cluster.path(2), cluster.peers[2], &[]).join().unwrap().unwrap());

@@ -21,7 +21,9 @@ fn set_last_bits(prefix: &str, count: usize) -> Vec<String> {
 /// Goal: padding, copies and the words of a script get OOM before they take the memory, whatever the store's limit.
 #[test]
 fn built_strings_are_charged() {
-    let Some((_directory, node, mut link)) = start_limited(96 * MIB, &[("store.max_bytes", "1GiB")]) else {
+    let Some((_directory, node, mut link)) =
+        start_limited(96 * MIB, &[("store.max_bytes", "1GiB"), ("store.eviction", "lru")])
+    else {
         return;
     };
     let replies = link.calls(&set_last_bits("seen", 30));

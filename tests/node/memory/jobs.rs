@@ -9,8 +9,11 @@ use crate::harness::{Node, eventually};
 
 /// A cache keeps about 64 MiB of keys in this container.
 const CONTAINER_BYTES: usize = 96 * MIB;
-const SETTINGS: &[(&str, &str)] =
-    &[("store.max_bytes", "256MiB"), ("store.eviction_rules", "last prefix=job:, last collections")];
+const SETTINGS: &[(&str, &str)] = &[
+    ("store.max_bytes", "256MiB"),
+    ("store.eviction", "lru"),
+    ("store.eviction_rules", "last prefix=job:, last collections"),
+];
 
 const SHORT_MEMBER: &str = "a member is short of memory: the store evicts only normal keys for it, and then rejects writes that add data";
 

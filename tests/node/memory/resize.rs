@@ -6,11 +6,12 @@ use crate::harness::{Node, eventually};
 
 const SIZED: &str = "the node is sized; its files grow with the data";
 const CACHE: (&str, &str) = ("store.max_bytes", "100MiB");
+const LRU: (&str, &str) = ("store.eviction", "lru");
 
 /// Goal: a running cache shrinks with its container, and grows again.
 #[test]
 fn a_cache_follows_its_container() {
-    let Some((_directory, mut node, mut link)) = start_limited(1 << 30, &[CACHE]) else { return };
+    let Some((_directory, mut node, mut link)) = start_limited(1 << 30, &[CACHE, LRU]) else { return };
     link.set_pages(0..64 * 90).unwrap();
     resize(&mut node, 96 * MIB);
     eventually("the store fits", || (link.info("memory", "used_memory") < 72 * MIB as u64).then_some(()));
@@ -24,7 +25,7 @@ fn a_cache_follows_its_container() {
 fn a_setting_supplies_a_hidden_limit() {
     let directory = tempfile::tempdir().unwrap();
     let mut node =
-        Node::start_with(directory.path(), &[PATIENT, &[("runtime.memory_bytes", "96MiB")]].concat());
+        Node::start_with(directory.path(), &[PATIENT, &[("runtime.memory_bytes", "96MiB"), LRU]].concat());
     for (limit, warning) in [
         ("64MiB", ""),
         ("100MiB", "small container: it holds about 72 MiB of keys, and the limit is 100 MiB"),
@@ -45,7 +46,7 @@ fn a_setting_supplies_a_hidden_limit() {
 #[test]
 fn a_careful_change_keeps_all_keys() {
     let directory = tempfile::tempdir().unwrap();
-    let mut node = Node::start_with(directory.path(), PATIENT);
+    let mut node = Node::start_with(directory.path(), &[PATIENT, &[LRU]].concat());
     let mut link = Link::to_node(&mut node);
     link.set_pages(0..128).unwrap();
     for (limit, status, stored) in [("1MiB", 3, 0), ("3MiB", 0, 3 * MIB)] {

@@ -17,7 +17,7 @@ fn reason(node: &Node, key: &str) -> Option<String> {
 
 #[test]
 fn why_replies_as_the_http_api_does() {
-    for mut node in layouts(&[("store.max_keys", "2")]) {
+    for mut node in layouts(&[("store.max_keys", "2"), ("store.eviction", "lru")]) {
         let mut link = Link::to_node(&mut node);
         for line in ["SET cleared v", "FLUSHALL", "SET deleted v", "DEL deleted", "SET expired v PX 1"] {
             link.call(line);
@@ -35,6 +35,59 @@ fn why_replies_as_the_http_api_does() {
             );
         }
         link.check(&[("WHY b", "[reason present]"), ("SELECT 1", "OK"), ("WHY deleted", "[reason unknown]")]);
+    }
+}
+
+/// Goal: with only a limit, a store keeps all that it has acknowledged. The dashboard warns before it is full, and every
+/// kind of write then learns the limit and the line that makes a cache.
+#[test]
+fn a_full_store_keeps_its_keys_and_names_the_way_out() {
+    let has_advice =
+        |text: &str| text.contains("10 keys (store.max_keys)") && text.contains("KVORUM_STORE__EVICTION=lru");
+    for mut node in layouts(&[("store.max_keys", "10")]) {
+        let mut link = Link::to_node(&mut node);
+        let page =
+            || String::from_utf8(node.send("GET", "/cluster", &[("Accept", "text/html")], b"").body).unwrap();
+        link.check(&[("RPUSH jobs a b", "2")]);
+        assert!(!has_advice(&page()));
+        (0..8).for_each(|n| link.check(&[(&format!("SET k{n} v"), "OK")]));
+        eventually("the alarm", || {
+            Some(page()).filter(|page| page.contains("is 90 % full") && has_advice(page))
+        });
+        link.check(&[("SET last v", "OK")]);
+
+        let mut replies = link.calls(&["SET a v", "INCR b", "HSET c f v"]);
+        replies.extend(["SET a v", "MSET {a}1 v {a}2 v", "LPUSH d v"].map(|line| link.call(line)));
+        replies.extend(link.calls(&["MULTI", "SET a v", "EXEC"]).pop());
+        replies.push(link.eval("return redis.call('set', KEYS[1], 'v')", "1 a"));
+        for reply in replies {
+            assert!(
+                reply.contains("OOM command not allowed when used memory > 'maxmemory'.")
+                    && has_advice(&reply),
+                "{reply}"
+            );
+        }
+        let post = |path, body: &str| {
+            node.send("POST", path, &[("Content-Type", "application/json")], body.as_bytes())
+        };
+        for response in [
+            node.put("/v1/kv/a", b"v"),
+            post("/v1/kv/a/incr", "{}"),
+            post("/v1/batch", r#"{"steps": [{"op": "set", "key": "a", "value": "v"}]}"#),
+            post("/v1/command", r#"{"command": ["LPUSH", "a", "v"]}"#),
+        ] {
+            assert!(
+                has_advice(response.problem(507, "out-of-memory")["detail"].as_str().unwrap()),
+                "{response:?}"
+            );
+        }
+        link.check(&[
+            ("DBSIZE", "10"),
+            ("GET k0", "v"),
+            ("LPOP jobs", "a"),
+            ("DEL last", "1"),
+            ("SET a v", "OK"),
+        ]);
     }
 }
 

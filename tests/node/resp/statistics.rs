@@ -17,15 +17,15 @@ fn check_policy(link: &mut Link, policy: &str) {
     assert_eq!(field(link, "maxmemory_policy").as_deref(), Some(policy));
 }
 
-/// Goal: only a store that can evict, or whose policy was chosen, reports a policy that evicts.
+/// Goal: only a store whose policy was chosen reports a policy that evicts.
 #[test]
-fn a_store_without_a_limit_reports_noeviction_unless_a_policy_was_chosen() {
+fn a_store_reports_noeviction_unless_a_policy_was_chosen() {
     for mut node in layouts(&[]) {
         let mut link = Link::to_node(&mut node);
         check_policy(&mut link, "noeviction");
-        assert_eq!(node.get("/v1/cluster/settings").json()["eviction"], "lru");
+        assert_eq!(node.get("/v1/cluster/settings").json()["eviction"], "noeviction");
         link.check(&[("CONFIG SET maxmemory 100mb", "OK")]);
-        check_policy(&mut link, "allkeys-lru");
+        check_policy(&mut link, "noeviction");
         link.check(&[("CONFIG SET maxmemory 0", "OK")]);
         check_policy(&mut link, "noeviction");
         for policy in ["volatile-ttl", "allkeys-lru"] {
@@ -33,7 +33,7 @@ fn a_store_without_a_limit_reports_noeviction_unless_a_policy_was_chosen() {
             check_policy(&mut link, policy);
         }
     }
-    let (_directory, mut node) = alone(&[("store.max_keys", "100")]);
+    let (_directory, mut node) = alone(&[("store.eviction", "lru")]);
     check_policy(&mut Link::to_node(&mut node), "allkeys-lru");
 }
 
@@ -61,7 +61,7 @@ fn memory_and_keyspace_have_the_units_of_redis() {
 /// Goal: CONFIG RESETSTAT resets every counter of INFO and none of the metrics, and counting goes on.
 #[test]
 fn a_reset_starts_all_statistics_at_zero() {
-    let (_directory, mut node) = alone(&[("store.max_keys", "2")]);
+    let (_directory, mut node) = alone(&[("store.max_keys", "2"), ("store.eviction", "lru")]);
     let mut link = Link::to_node(&mut node);
     link.calls(&["SET gone 1 PX 1", "NOSUCH"]);
     eventually("the key expires", || (link.info("stats", "expired_keys") == 1).then_some(()));

@@ -25,7 +25,7 @@ fn every_cause_is_reported_with_its_version() {
         expect("b", "put", version);
         expect("b", "expire", version);
         let (old, new) = (put(&node, "old", b"3"), put(&node, "new", b"4"));
-        send(node.owner(), "PUT", "/v1/cluster/settings", &json!({ "max_keys": 1 }));
+        send(node.owner(), "PUT", "/v1/cluster/settings", &json!({ "max_keys": 1, "eviction": "lru" }));
         expect("old", "put", old);
         expect("new", "put", new);
         expect("old", "evict", old);

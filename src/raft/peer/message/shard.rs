@@ -16,7 +16,7 @@ use super::stats::{ShardStats, StatsRequest};
 use super::work::{
     DemandMessage, ExecuteReply, ExecuteRequest, KeyMessage, ListReply, ListRequest, ReplyMessage, Work,
 };
-use crate::model::Tag;
+use crate::model::{Policy, StoreLimits, Tag};
 
 #[derive(Clone, PartialEq, Message)]
 pub(crate) struct ShardRequest {
@@ -250,6 +250,19 @@ pub(crate) struct StatusReply {
     /// The reason why scheduled backups fail. It is empty if they work, and absent if the responder does not know.
     #[prost(string, optional, tag = "28")]
     pub(crate) backup_failure: Option<String>,
+    /// The number of its eviction policy. Version 0.6 sends none.
+    #[prost(uint32, optional, tag = "29")]
+    pub(crate) policy: Option<u32>,
+    /// Whether nobody has named that policy.
+    #[prost(bool, tag = "30")]
+    pub(crate) has_default_policy: bool,
+}
+
+impl StatusReply {
+    pub(crate) fn store_limits(&self) -> Option<StoreLimits> {
+        let policy = *Policy::ALL.get(self.policy? as usize)?;
+        Some(StoreLimits { max_bytes: self.max_bytes, max_keys: self.max_keys, policy })
+    }
 }
 
 #[derive(Clone, PartialEq, Message)]

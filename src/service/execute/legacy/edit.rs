@@ -173,7 +173,7 @@ impl Executor {
         match failed {
             None => Ok(Some(true)),
             Some(Outcome::Denied(denial)) => Err((*denial).into()),
-            Some(Outcome::OutOfMemory) => Err(Error::OutOfMemory),
+            Some(Outcome::OutOfMemory) => Err(Error::OutOfMemory(None)),
             Some(Outcome::ValueTooLarge) => {
                 Err(Error::ValueTooLarge { limit_bytes: max_value_bytes(&self.node) })
             }

@@ -70,9 +70,10 @@ fn a_shard_is_copied() {
 /// Goal: a full target ends the import with advice and keeps its keys, whatever its policy.
 #[test]
 fn a_full_target_ends_the_import() {
-    let Some(mut servers) =
-        Servers::start(&["--repl-diskless-sync-delay", "0"], &[("store.max_bytes", "1MiB")])
-    else {
+    let Some(mut servers) = Servers::start(
+        &["--repl-diskless-sync-delay", "0"],
+        &[("store.max_bytes", "1MiB"), ("store.eviction", "lru")],
+    ) else {
         return;
     };
     servers.source.call(&format!("MSET {}", words(600, |n| format!("{n} {n:03000}"))));

@@ -180,7 +180,7 @@ fn a_full_store_keeps_its_newer_keys() {
     let (mut node, workspace) = node();
     let mut link = Link::to_node(&mut node);
     workspace.run("evict rule --prefix job: last --data-dir data", 0);
-    link.call("CONFIG SET maxmemory 1000000");
+    link.call("CONFIG SET maxmemory 1000000 maxmemory-policy allkeys-lru");
     set_all(&mut link, "job:old", 200);
     set_all(&mut link, "cache", 1_000);
     link.call("FLUSHALL");
@@ -220,7 +220,10 @@ fn a_connection_limits_its_victims() {
     let follower = (leader_of(&nodes) + 1) % 3;
     beside(&nodes[follower]).run("evict rule --prefix job: last --data-dir data", 0);
     let mut link = Link::to_node(&mut nodes[follower]);
-    link.check(&[("CONFIG SET maxmemory 100000", "OK"), ("CLIENT EVICTION NONE", "OK")]);
+    link.check(&[
+        ("CONFIG SET maxmemory 100000 maxmemory-policy allkeys-lru", "OK"),
+        ("CLIENT EVICTION NONE", "OK"),
+    ]);
     set_all(&mut link, "job:", 60);
     assert!(set_all(&mut link, "cache", 60)[59].starts_with("-OOM"));
     let value = "x".repeat(2_000);

@@ -141,7 +141,7 @@ fn jobs_return_before_their_queues() {
 fn a_queue_waits_for_its_jobs() {
     let (mut node, workspace) = node();
     let mut link = Link::to_node(&mut node);
-    link.call("CONFIG SET maxmemory 1000000");
+    link.call("CONFIG SET maxmemory 1000000 maxmemory-policy allkeys-lru");
     set_all(&mut link, "rq:job:", 300);
     link.call("ZADD rq:marker 0 wake");
     let ids = words(300, |n| n.to_string());
@@ -205,7 +205,7 @@ fn a_queue_keeps_its_room_beside_a_cache() {
     for rule in ["--prefix jobs: never", "--collections last"] {
         let (mut node, workspace) = node();
         let mut link = Link::to_node(&mut node);
-        link.call("CONFIG SET maxmemory 4000000");
+        link.call("CONFIG SET maxmemory 4000000 maxmemory-policy allkeys-lru");
         workspace.run(&format!("evict rule {rule} --data-dir data"), 0);
         let undo = flush_queue_and_cache(&workspace, &mut link, "jobs:mail");
         let paused = Paused::start(&node, &undo);
@@ -221,7 +221,7 @@ fn jobs_get_room_beside_a_fast_cache() {
     let (mut node, workspace) = node();
     let mut link = Link::to_node(&mut node);
     workspace.run("evict rule --prefix rq: last --data-dir data", 0);
-    link.call("CONFIG SET maxmemory 16000000");
+    link.call("CONFIG SET maxmemory 16000000 maxmemory-policy allkeys-lru");
     each(&mut link, 2_000, |n| format!("HSET rq:job:{n} data {n:0200}"));
     succeed(&mut link, &[&format!("RPUSH rq:queue {}", words(2_000, |n| n.to_string())), "FLUSHALL"]);
     let undo = format!("{} --evict --yes", last_flush(&workspace));
@@ -244,7 +244,14 @@ fn an_evicted_job_holds_its_queue_back() {
     let (mut node, workspace) = node();
     let mut link = Link::to_node(&mut node);
     workspace.run("evict rule --collections last --data-dir data", 0);
-    succeed(&mut link, &["CONFIG SET maxmemory 4000000", "SET arq:job:1 data", "ZADD arq:queue 1 1"]);
+    succeed(
+        &mut link,
+        &[
+            "CONFIG SET maxmemory 4000000 maxmemory-policy allkeys-lru",
+            "SET arq:job:1 data",
+            "ZADD arq:queue 1 1",
+        ],
+    );
     let undo = flush_queue_and_cache(&workspace, &mut link, "mail");
     let paused = Paused::start(&node, &undo);
     assert_eq!(link.number("EXISTS arq:job:1"), 1);
@@ -276,14 +283,14 @@ fn overwriting_needs_little_room() {
     let (mut node, workspace) = node();
     let mut link = Link::to_node(&mut node);
     workspace.run("evict rule --prefix lock last --data-dir data", 0);
-    succeed(&mut link, &["CONFIG SET maxmemory 2000000", "SET lock old"]);
+    succeed(&mut link, &["CONFIG SET maxmemory 2000000 maxmemory-policy allkeys-lru", "SET lock old"]);
     each(&mut link, 3, |n| format!("RPUSH list{n} {}", words(400, |n| format!("{n:01000}"))));
     let undo = format!("undo --before-index {} --overwrite --yes", next_index(&node));
     each(&mut link, 3, |n| format!("LPOP list{n}"));
     let full = format!("CONFIG SET maxmemory {}", node.get("/v1/stats").json()["store"]["bytes"]);
     succeed(&mut link, &["SET lock new", &full]);
     workspace.run(&format!("{undo} --only lock"), 1);
-    link.check(&[("CONFIG SET maxmemory 2000000", "OK"), ("DBSIZE", "4")]);
+    link.check(&[("CONFIG SET maxmemory 2000000 maxmemory-policy allkeys-lru", "OK"), ("DBSIZE", "4")]);
     workspace.run(&undo, 0);
     assert_eq!(
         link.calls(&["LLEN list0", "LLEN list1", "LLEN list2", "GET lock"]),
