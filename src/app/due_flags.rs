@@ -1,4 +1,4 @@
-//! Decides which flags of `redis-server`, or which values of a followed file, a node applies to the settings of its cluster.
+//! Decides which flags of `redis-server`, or which values of `store.*` or of a followed file, a node applies to the settings of its cluster.
 //!
 //! The members of a cluster share their settings, but each has its own flags. A member therefore applies only the flags
 //! that have changed since its last start. Otherwise any restart would undo the change of an admin.
@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::setup::Setup;
-use crate::directory::Notes;
+use crate::directory::{Applied, Notes};
 use crate::disk::Real;
 use crate::model::{Assignment, SettingsChange, Storage};
 
@@ -16,13 +16,18 @@ pub(super) type Record = BTreeMap<String, String>;
 
 /// The limits that the start of an existing node will apply.
 pub(super) fn due_limits(setup: &Setup, all: &[Assignment]) -> SettingsChange {
-    let applied =
-        Notes::new(Arc::new(Real), &setup.config.data_dir).flags().unwrap_or_else(|| record(all.iter()));
+    let applied = Notes::new(Arc::new(Real), &setup.config.data_dir)
+        .applied(Applied::Flags)
+        .unwrap_or_else(|| record(all.iter()));
     SettingsChange::of(&Vec::from_iter(all.iter().filter(|flag| is_due(setup, &applied, flag)).cloned())).0
 }
 
-pub(super) fn is_due(setup: &Setup, applied: &Record, (setting, value): &Assignment) -> bool {
-    setup.is_single_redis() || applied.get(setting.label()) != Some(&value.to_string())
+pub(super) fn is_due(setup: &Setup, applied: &Record, flag: &Assignment) -> bool {
+    setup.is_single_redis() || has_changed(applied, flag)
+}
+
+pub(super) fn has_changed(applied: &Record, (setting, value): &Assignment) -> bool {
+    applied.get(setting.label()) != Some(&value.to_string())
 }
 
 /// Divides the assignments into those that are due, and the others.
@@ -49,8 +54,8 @@ pub(super) fn last_record(setup: &Setup) -> Record {
     // After a rollback, the jobs of the older chart have changed the settings, so the record says nothing about the cluster.
     if setup.extras.settings_file.is_some() && notes.were_passed_over() {
         // The first look at the files writes the record again.
-        _ = notes.save_flags(Record::new());
+        _ = notes.save_applied(Applied::Flags, Record::new());
         return Record::new();
     }
-    notes.flags().unwrap_or_default()
+    notes.applied(Applied::Flags).unwrap_or_default()
 }

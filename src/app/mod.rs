@@ -31,6 +31,7 @@ mod retry;
 mod serve;
 mod setup;
 mod stop;
+mod store_changes;
 mod warnings;
 mod welcome;
 

@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use super::due_flags::{Record, is_due, record, split_due};
 use super::open::Opened;
-use super::retry::settle;
+use super::retry::settle_briefly;
 use super::setup::Setup;
 use crate::boxed::spawn_blocking;
 use crate::clock::ticks;
-use crate::directory::Notes;
+use crate::directory::{Applied, Notes};
 use crate::disk::Real;
 use crate::model::Assignment;
 use crate::raft::Node;
@@ -21,13 +21,14 @@ const LIMIT_INTERVAL: Duration = Duration::from_secs(1);
 /// The copy of a record in the data directory.
 pub(super) struct SavedRecord {
     notes: Notes,
-    record: Option<Record>,
+    source: Applied,
+    pub(super) record: Option<Record>,
 }
 
 impl SavedRecord {
-    pub(super) fn read(setup: &Setup) -> SavedRecord {
+    pub(super) fn read(setup: &Setup, source: Applied) -> SavedRecord {
         let notes = Notes::new(Arc::new(Real), &setup.config.data_dir);
-        SavedRecord { record: notes.flags(), notes }
+        SavedRecord { record: notes.applied(source), source, notes }
     }
 
     /// Writes the record unless the copy equals it.
@@ -36,10 +37,12 @@ impl SavedRecord {
             return Ok(());
         }
         let notes = self.notes.clone();
+        let source = self.source;
         let copy = record.clone();
-        let saved =
-            spawn_blocking(move || notes.save_flags(copy)).await.map_err(|panic| panic.to_string())?;
-        saved.map_err(|error| format!("flags.json: {error}"))?;
+        let saved = spawn_blocking(move || notes.save_applied(source, copy))
+            .await
+            .map_err(|panic| panic.to_string())?;
+        saved.map_err(|error| format!("{}: {error}", source.file_name()))?;
         self.record = Some(record.clone());
         Ok(())
     }
@@ -60,7 +63,7 @@ impl Flags {
     pub(super) fn new(opened: &Opened) -> Option<Flags> {
         let setup = &opened.setup;
         let all = &setup.redis.as_ref()?.assignments;
-        let saved = SavedRecord::read(setup);
+        let saved = SavedRecord::read(setup, Applied::Flags);
         let mut applied = match &saved.record {
             Some(saved) => saved.clone(),
             None if !setup.is_single_redis() && opened.is_founder() => {
@@ -75,20 +78,7 @@ impl Flags {
 
     /// Stores the flags that are due, and records that. A repeat does only the rest. Waits for a quorum.
     pub(super) async fn apply(&mut self, kv: &Kv) -> Result<(), String> {
-        let mut result = Ok(());
-        // A setting that needs a higher level fails again and again, and must not make the limits due at each start.
-        for is_in_registry in [false, true] {
-            let part = Vec::from_iter(
-                self.due.extract_if(.., |(setting, _)| setting.is_in_registry() == is_in_registry),
-            );
-            match settle(|| kv.settings.configure(&part)).await {
-                Ok(()) => self.applied.extend(record(part.iter())),
-                Err(error) => {
-                    self.due.extend(part);
-                    result = Err(error);
-                }
-            }
-        }
+        let result = apply_due(kv, &mut self.due, &mut self.applied).await;
         self.log_skipped(kv);
         result.and(self.saved.update(&self.applied).await)
     }
@@ -110,12 +100,38 @@ impl Flags {
     }
 }
 
+/// Stores assignments, and moves them from `due` to the record. Those that fail stay due.
+pub(super) async fn apply_due(
+    kv: &Kv,
+    due: &mut Vec<Assignment>,
+    applied: &mut Record,
+) -> Result<(), String> {
+    let mut result = Ok(());
+    // A setting that needs a higher level or another shard can fail for long, and must not make the limits due at each start.
+    for is_in_registry in [false, true] {
+        let part = Vec::from_iter(
+            due.iter().filter(|(setting, _)| setting.is_in_registry() == is_in_registry).cloned(),
+        );
+        if part.is_empty() {
+            continue;
+        }
+        match settle_briefly(|| kv.settings.configure(&part)).await {
+            Ok(()) => {
+                due.retain(|(setting, _)| setting.is_in_registry() != is_in_registry);
+                applied.extend(record(part.iter()));
+            }
+            Err(error) => result = Err(error),
+        }
+    }
+    result
+}
+
 /// The record of the node that creates a cluster: all its flags are due, also if this start ends before it has a quorum.
 /// A backup brings its own limits, and without one the flags have seeded them.
 fn begin_record(opened: &Opened, all: &[Assignment], notes: &Notes) -> Record {
     let first = record(all.iter().filter(|(setting, _)| opened.may_restore && !setting.is_in_registry()));
     // `Flags::apply` reports a directory that takes no note.
-    _ = notes.save_flags(first.clone());
+    _ = notes.save_applied(Applied::Flags, first.clone());
     first
 }
 

@@ -8,6 +8,7 @@ use tokio::time::{Instant, sleep};
 use super::due_flags::{Record, due_limits, last_record};
 use super::error::Error;
 use super::first_admin::FirstAdmin;
+use super::follow::await_valid_settings;
 use super::redis::{Process, TemporaryDir};
 use super::setup::Setup;
 use crate::boxed::{boxed, spawn_blocking};
@@ -54,6 +55,9 @@ pub(super) async fn open(mut setup: Setup) -> Result<Opened, Error> {
     }
     let Some(server) = setup.redis.clone() else {
         let is_new = is_first_start(&setup);
+        if let Some(path) = setup.extras.settings_file.as_ref().filter(|_| is_new) {
+            await_valid_settings(path).await;
+        }
         let followed = blocking(&setup, |setup| Ok(last_record(setup))).await?;
         let node = open_node(&setup, None).await?;
         let may_restore = setup.config.restore_from.is_some();

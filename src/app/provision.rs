@@ -14,8 +14,9 @@ use super::first_admin::FirstAdmin;
 use super::follow::Followed;
 use super::notes::Flags;
 use super::open::Opened;
-use super::retry::settle;
+use super::retry::{await_quorum, settle};
 use super::setup::Setup;
+use super::store_changes::StoreChanges;
 use crate::boxed::spawn_blocking;
 use crate::config::read_users;
 use crate::disk::Real;
@@ -31,6 +32,7 @@ pub(super) struct Provision {
     admin: Option<FirstAdmin>,
     /// Present until the directives of `redis-server` are stored.
     flags: Option<Flags>,
+    store: StoreChanges,
     /// The settings of a new cluster. The cluster of a `redis-server` is older: it begins as a single server.
     seeds: Vec<RegistryChange>,
     followed: Option<Followed>,
@@ -54,10 +56,13 @@ impl Provision {
             kv.accounts.configure_users(redis.password.clone(), redis.users.clone());
         }
         let followed = Followed::new(opened);
-        gate.set_preparing(redis.is_some() || followed.is_some() || is_new && extras.users_dir.is_some());
+        let store = StoreChanges::new(opened, kv);
+        let has_new_users = is_new && extras.users_dir.is_some();
+        gate.set_preparing(redis.is_some() || followed.is_some() || store.is_due() || has_new_users);
         Provision {
             admin,
             flags: Flags::new(opened),
+            store,
             seeds: if config.peer.listen.is_some() { extras.raft.registry.clone() } else { Vec::new() },
             followed,
             users_dir: extras.users_dir.clone(),
@@ -67,12 +72,22 @@ impl Provision {
         }
     }
 
+    /// Does the work on `store.*` that comes before the first request. Only a node that is its own quorum can apply the
+    /// changes that early. [`Provision::apply`] repeats and reports a failure.
+    pub(super) async fn begin(&mut self, kv: &Kv, is_alone: bool) {
+        _ = if is_alone { self.store.apply(kv).await } else { self.store.save().await };
+    }
+
     /// Stores all that is outstanding. Waits for a quorum.
     pub(super) async fn apply(&mut self, gate: &Gate, kv: &Kv) {
         if let Some(admin) = self.admin.take() {
             admin.create(kv).await;
         }
         let mut errors = BTreeSet::new();
+        if self.store.is_due() {
+            errors.extend(await_quorum(kv).await.err());
+        }
+        errors.extend(self.store.apply(kv).await.err());
         if let Some(mut flags) = self.flags.take() {
             let user = settle(|| store_configured_users(kv)).await;
             kv.accounts.end_default_user_wait();

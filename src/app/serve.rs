@@ -190,6 +190,7 @@ async fn assemble(gate: &Gate, opened: Opened) -> Result<Parts, Error> {
         Kv::with_options(node.clone(), config.service, Some(past), config.resp.quorum_timeout, config.watch);
     kv.redis = opened.redis.clone().map(|process| process as _);
     let mut provision = Provision::new(&opened, gate, &kv);
+    provision.begin(&kv, node.peer_addresses().len() == 1 && !node.is_sharded()).await;
     // The flags hold from the first command on. A member cannot wait here, because it must respond without a quorum.
     if setup.is_single_redis() && node.peer_addresses().len() == 1 {
         tokio::select! {

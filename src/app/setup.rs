@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use crate::config::{
-    Config, Extras, Listeners, Loaded, RedisServer, available_cores, fit_listeners, raise_open_files,
+    Config, Extras, Listeners, Loaded, RedisServer, StoreValues, available_cores, fit_listeners,
+    raise_open_files,
 };
 use crate::directory::Notes;
 use crate::disk::Real;
@@ -13,6 +14,7 @@ use crate::sizing::{Load, Sizing};
 pub(super) struct Setup {
     pub(super) config: Config,
     pub(super) extras: Extras,
+    pub(super) store: StoreValues,
     /// Present if the node runs as `redis-server`.
     pub(super) redis: Option<RedisServer>,
     /// The limit of the store in the last run, if it has ever differed from the configured one.
@@ -35,7 +37,7 @@ impl Setup {
         config.wal.segment_bytes = sizing.disk_sizes(&Load::default()).segment_bytes;
         extras.raft.sizing = sizing;
         let noted_max_bytes = Notes::new(Arc::new(Real), &config.data_dir).max_bytes();
-        Setup { config, extras, redis, noted_max_bytes }
+        Setup { config, extras, store: StoreValues::of(loaded), redis, noted_max_bytes }
     }
 
     pub(super) fn sizing(&self) -> Sizing {

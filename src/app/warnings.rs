@@ -5,7 +5,6 @@ use std::path::Path;
 use super::setup::Setup;
 use crate::config::{RedisServer, sized_values};
 use crate::disk::{Disk, Real};
-use crate::model::limits::MAX_LONG_VALUE_BYTES;
 use crate::model::{Level, Policy};
 use crate::raft::Node;
 use crate::service::Kv;
@@ -125,31 +124,12 @@ fn exists(path: &Path) -> bool {
     Real.exists(path).unwrap_or(false)
 }
 
-/// Warns at the start about settings that have no effect or leave too little memory.
-fn report_limits(Setup { config, extras, redis, .. }: &Setup, node: &Node) {
+/// Warns at the start about settings that leave too little memory.
+fn report_limits(Setup { extras, .. }: &Setup, node: &Node) {
     let store = node.store_status();
     if !store.is_initialized {
         // The node is joining a cluster, and has no settings yet.
         return;
-    }
-    let seed = config.seed;
-    // The default depends on the feature level at which a store began.
-    let has_other_value_limit =
-        ![store.max_value_bytes, MAX_LONG_VALUE_BYTES].contains(&seed.max_value_bytes);
-    let has_other_limits = (store.max_bytes, store.max_keys) != (seed.max_bytes, seed.max_keys);
-    if redis.is_none()
-        && extras.settings_file.is_none()
-        && (has_other_limits
-            || has_other_value_limit
-            || node.readings().eviction_policy() != extras.raft.policy)
-    {
-        tracing::warn!(
-            max_bytes = store.max_bytes,
-            max_keys = store.max_keys,
-            eviction = node.readings().eviction_policy().name(),
-            max_value_bytes = store.max_value_bytes,
-            "store.* in the configuration differs from the cluster settings, which apply; store.* only seeds a new cluster"
-        );
     }
     let Some(limit) = extras.raft.sizing.container_bytes else { return };
     let most = extras.raft.sizing.advised_store_bytes();

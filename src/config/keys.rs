@@ -11,7 +11,7 @@ pub struct Key {
     pub default: &'static str,
     /// The description of the setting, with unit and range.
     pub doc: &'static str,
-    /// Whether it only seeds a new cluster: afterwards it is a replicated setting, and a difference is warned about.
+    /// Whether it applies only to a new cluster.
     pub seeds: bool,
     /// Whether its value must not be shown.
     pub secret: bool,
@@ -48,7 +48,7 @@ const fn all_keys() -> ([Key; MAX_KEYS], usize) {
     let mut settings = SETTINGS;
     while let [setting, rest @ ..] = settings {
         if let Some(first) = setting.seed {
-            all[count] = seed(first.key, first.default, setting.help);
+            all[count] = key(first.key, first.default, setting.help);
             count += 1;
         }
         settings = rest;
@@ -245,7 +245,7 @@ const BEFORE_STORE: &[Key] = &[
 ];
 
 const AFTER_STORE: &[Key] = &[
-    seed(
+    key(
         "store.eviction_rules",
         "",
         "Comma-separated eviction rules, such as `last collections, never database=0, normal database=0 prefix=cache:`",

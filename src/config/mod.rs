@@ -47,6 +47,7 @@ pub use settings::{Config, FirstAdmin};
 pub(crate) use settings_file::SettingsFile;
 pub use size::Size;
 pub(crate) use sizing::{available_cores, place_sizing, sized_values};
+pub(crate) use store::StoreValues;
 pub use threads::Threads;
 pub(crate) use usage::Anonymous;
 pub(crate) use usage::system_bytes;

@@ -19,5 +19,5 @@ mod standalone;
 pub use error::{OpenError, Retired};
 pub use identity::ADMIN_SOCKET;
 pub(crate) use identity::{Directory, FIRST_NODE, FORMAT, GROUP, GivenPromise, RECOVERY, REDIS_RECORD, TIME};
-pub(crate) use notes::Notes;
+pub(crate) use notes::{Applied, Notes};
 pub(crate) use retirement::KEPT_IN_PLACE;

@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! data/flags.json   {format, flags}       the flags of `redis-server` or the followed files, as last applied
+//! data/store.json   {format, flags}       the values `store.*` of the configuration, as last applied
 //! data/limit.json   {format, max_bytes}   the limit of the store, if it has ever differed from the configured one
 //! ```
 //!
@@ -19,8 +20,23 @@ use super::error::OpenError;
 use super::identity::{Directory, FORMAT};
 use crate::disk::Disk;
 
-const FLAGS: &str = "flags.json";
 const LIMIT: &str = "limit.json";
+
+/// A record of the settings that a node has applied, by their source.
+#[derive(Clone, Copy)]
+pub(crate) enum Applied {
+    Flags,
+    Store,
+}
+
+impl Applied {
+    pub(crate) fn file_name(self) -> &'static str {
+        match self {
+            Applied::Flags => "flags.json",
+            Applied::Store => "store.json",
+        }
+    }
+}
 
 #[derive(Serialize, Deserialize)]
 struct FlagsFile {
@@ -44,12 +60,12 @@ impl Notes {
     }
 
     /// The values by the names of their settings.
-    pub(crate) fn flags(&self) -> Option<BTreeMap<String, String>> {
-        self.read::<FlagsFile>(FLAGS).map(|file| file.flags)
+    pub(crate) fn applied(&self, source: Applied) -> Option<BTreeMap<String, String>> {
+        self.read::<FlagsFile>(source.file_name()).map(|file| file.flags)
     }
 
-    pub(crate) fn save_flags(&self, flags: BTreeMap<String, String>) -> io::Result<()> {
-        self.0.try_write(FLAGS, &FlagsFile { format: FORMAT, flags })
+    pub(crate) fn save_applied(&self, source: Applied, flags: BTreeMap<String, String>) -> io::Result<()> {
+        self.0.try_write(source.file_name(), &FlagsFile { format: FORMAT, flags })
     }
 
     /// Whether version 0.5 has run here since this one, and so has applied settings without a note.

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use serde_json::{Value, json};
 
-use crate::harness::cluster::{Cluster, await_ready, cluster, keys, settled};
+use crate::harness::cluster::{Cluster, await_ready, keys, settled};
 use crate::harness::wait_for_value;
 use crate::harness::{Node, eventually, shards};
 
@@ -97,7 +97,7 @@ fn logs_in(node: &Node, password: &str) -> bool {
 
 #[test]
 fn a_member_applies_only_what_has_changed_in_its_file() {
-    let places = with_settings(3, "max_keys = 100\nmax_bytes = '64MiB'");
+    let places = with_settings(3, "max_keys = 100\nmax_bytes = '64MiB'\neviction = 'lru'");
     let [first, second, third] = places.start([0, 1, 2]);
     assert_eq!((setting(&first, "max_keys"), setting(&first, "max_bytes")), (json!(100), json!(64 << 20)));
     settled(&first, 3, 3);
@@ -147,7 +147,7 @@ fn a_reinstall_keeps_the_keys() {
 
 #[test]
 fn a_restored_cluster_keeps_its_limits_until_the_file_changes() {
-    let old = with_settings(1, "max_keys = 10");
+    let old = with_settings(1, "max_keys = 10\neviction = 'lru'");
     let [node] = old.start([0]);
     fill(&node, 5);
     let backup = old.0.directory_of("backup").display().to_string();
@@ -167,7 +167,7 @@ fn a_restored_cluster_keeps_its_limits_until_the_file_changes() {
 #[test]
 fn a_lower_limit_waits_for_further_shards() {
     let places = Followers(shards::places(1));
-    places.write(0, "settings", "max_keys = 0");
+    places.write(0, "settings", "max_keys = 0\neviction = 'lru'");
     let [node] = places.start([0]);
     fill(&node, 200);
     places.write(0, "settings", "max_keys = 150\nshards = 2");
@@ -178,6 +178,62 @@ fn a_lower_limit_waits_for_further_shards() {
     shards::rebalance(&node);
     wait_for_value("the limit", json!(150), || setting(&node, "max_keys"));
     assert!((0..200).all(|key| node.get(&format!("/v1/kv/k{key}")).status == 200));
+}
+
+/// Goal: a first start with an invalid file creates no cluster, also when it is repeated, and goes on once the file is valid.
+#[test]
+fn a_first_start_waits_for_a_valid_file() {
+    const WAITING: &str = "this node does not start until cluster.settings_file is valid";
+    let places = with_settings(1, "max_keys = 'many'");
+    let begin = || {
+        let mut command = crate::harness::program(&[]);
+        command.envs(places.variables(0));
+        Node::begin(command, &places.0.path(0))
+    };
+    begin().wait_for(WAITING);
+    let mut node = begin();
+    assert!(node.wait_for(WAITING)["error"].as_str().unwrap().contains("max_keys"));
+    assert_eq!([node.get("/readyz").status, node.put("/v1/kv/k", b"v").status], [503, 503]);
+    places.write(0, "settings", "max_keys = 7");
+    await_ready(&node);
+    assert_eq!(setting(&node, "max_keys"), 7);
+}
+
+/// Goal: the chart of 0.6 names `lru` in its own file. A return to that file keeps the policy of an admin, and the same
+/// line applies when a user adds it.
+#[test]
+fn only_the_line_of_a_user_changes_the_policy() {
+    let places = with_settings(1, "max_keys = 5");
+    places.write(0, "old-chart", "max_keys = 5\neviction = 'lru'");
+    let with_old_chart = || {
+        let path = places.file(0, "old-chart").display().to_string();
+        let node = places.0.try_begin_with(0, &[("KVORUM_SETTINGS_FILE", path)]).join().unwrap().unwrap();
+        await_ready(&node);
+        node
+    };
+    let node = with_old_chart();
+    assert_eq!(setting(&node, "eviction"), "lru");
+    run(&node, &["cluster", "settings", "--eviction=noeviction"]);
+    node.terminate();
+    let [node] = places.start([0]);
+    node.terminate();
+    assert_eq!(setting(&with_old_chart(), "eviction"), "noeviction");
+    let [node] = places.start([0]);
+    places.write(0, "settings", "max_keys = 5\neviction = 'lru'");
+    wait_for_value("the policy of the user", json!("lru"), || setting(&node, "eviction"));
+}
+
+/// Goal: with a settings file, `store.*` only seeds.
+#[test]
+fn a_changed_store_value_does_not_pass_the_file() {
+    let places = with_settings(1, "keep_keys = true");
+    for max_keys in ["5", "2"] {
+        let mut variables = places.variables(0);
+        variables.push(("KVORUM_STORE__MAX_KEYS", max_keys.to_owned()));
+        let node = places.0.try_begin_with(0, &variables).join().unwrap().unwrap();
+        await_ready(&node);
+        assert_eq!(setting(&node, "max_keys"), 5);
+    }
 }
 
 /// Goal: a bad file or a low feature level is reported once, holds up no other setting, and leaves the node ready.
@@ -258,17 +314,4 @@ fn a_password_by_hand_survives_the_first_file() {
 fn cluster_warning(node: &Node) -> Value {
     let status: Value = serde_json::from_str(&run(node, &["cluster", "status", "--json"])).expect("JSON");
     status["members"][0]["warning"].clone()
-}
-
-/// Goal: without the opt-in, `store.*` only seeds a cluster.
-#[test]
-fn other_nodes_follow_nothing() {
-    let places = Cluster::of(1, 1).with("store.max_keys", "5");
-    places.start(0).terminate();
-    let node = places.try_begin(0, &[("store.max_keys", "9")]).join().expect("no panic").expect("it starts");
-    await_ready(&node);
-    assert_eq!(
-        (setting(&node, "max_keys"), cluster(&node)["members"][0]["warning"].clone()),
-        (json!(5), Value::Null)
-    );
 }

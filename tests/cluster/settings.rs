@@ -3,7 +3,7 @@
 
 use serde_json::{Value, json};
 
-use crate::harness::cluster::{Cluster, cluster, keys, leader_of, one_history, settled};
+use crate::harness::cluster::{Cluster, await_ready, cluster, keys, leader_of, one_history, settled};
 use crate::harness::link::Link;
 use crate::harness::replies::words;
 use crate::harness::{Node, eventually};
@@ -79,7 +79,10 @@ fn read_keys_outlast_a_scan() {
 /// a failover.
 #[test]
 fn members_evict_and_expire_the_same_keys() {
-    let places = Cluster::of(3, 3).with("cluster.state_hash_every", "10").with("store.max_keys", "50");
+    let places = Cluster::of(3, 3)
+        .with("cluster.state_hash_every", "10")
+        .with("store.max_keys", "50")
+        .with("store.eviction", "lru");
     let mut nodes = places.start_all();
     for n in 0..120 {
         let path = format!("/v1/kv/k{n}{}", if n % 3 == 0 { "?ttl_ms=1500" } else { "" });
@@ -107,6 +110,116 @@ fn members_evict_and_expire_the_same_keys() {
         let members = told["members"].as_array().expect("a list");
         members.iter().all(|member| member["agreed_index"].is_u64()).then_some(())
     });
+}
+
+/// Starts a member with further settings.
+fn start_with(places: &Cluster, n: usize, further: &[(&str, &str)]) -> Node {
+    let node = places.try_begin(n, further).join().expect("no panic").expect("it starts");
+    await_ready(&node);
+    node
+}
+
+/// Goal: a member applies a value when its own configuration changes. Neither an unchanged value nor a member that has
+/// another one undoes a later change.
+#[test]
+fn members_apply_only_changed_store_values() {
+    let places = Cluster::of(3, 3).with("store.max_keys", "100");
+    let mut nodes = places.start_all();
+    let mut restart = |n: usize, further: &[(&str, &str)]| {
+        nodes.remove(n).terminate();
+        nodes.insert(n, start_with(&places, n, further));
+        let now = settings(&nodes[n]);
+        if further.is_empty() {
+            change(&nodes[n], &json!({ "max_keys": 400 }));
+        }
+        (now["max_keys"].as_u64().unwrap(), now["eviction"].as_str().unwrap().to_owned())
+    };
+    let cache = [("store.max_keys", "200"), ("store.eviction", "lru")];
+    assert_eq!(restart(1, &cache), (200, "lru".to_owned()));
+    // The admin raises the limit after this start.
+    assert_eq!(restart(2, &[]), (200, "lru".to_owned()));
+    assert_eq!(restart(1, &cache), (400, "lru".to_owned()));
+    assert_eq!(restart(0, &[("store.eviction", "noeviction")]), (400, "noeviction".to_owned()));
+    // A line that is missing for one start is not new when it returns.
+    assert_eq!(restart(1, &cache[..1]), (400, "noeviction".to_owned()));
+    assert_eq!(restart(1, &cache), (400, "noeviction".to_owned()));
+}
+
+/// Goal: a node of an earlier version, a new member and a restored cluster keep the settings that they find.
+#[test]
+fn a_node_without_a_record_applies_nothing() {
+    let small = [("store.max_keys", "2"), ("store.eviction", "lru")];
+    let places = Cluster::of(2, 1);
+    let node = start_with(&places, 0, &[("store.max_keys", "100")]);
+    (0..5).for_each(|n| assert_eq!(node.put(&format!("/v1/kv/k{n}"), b"v").status, 201));
+    let backup = places.directory_of("backup").display().to_string();
+    assert!(node.client(&["backup", &backup]).status.success());
+    node.terminate();
+    std::fs::remove_file(places.path(0).join("store.json")).unwrap();
+    let restored = Cluster::of(1, 1).with("cluster.restore_from", &backup);
+    for _ in 0..2 {
+        let nodes =
+            [(&places, 0), (&places, 1), (&restored, 0)].map(|(places, n)| start_with(places, n, &small));
+        for node in &nodes {
+            assert_eq!((&settings(node)["max_keys"], keys(node).len()), (&json!(100), 5));
+        }
+    }
+    let mut node = start_with(&restored, 0, &[("store.max_keys", "50"), small[1]]);
+    assert_eq!(
+        (&settings(&node)["max_keys"], &settings(&node)["eviction"]),
+        (&json!(50), &json!("noeviction"))
+    );
+    assert!(node.said().contains("the cluster keeps its setting"));
+}
+
+/// Goal: changed rules and redelivery apply before the first request, and the rules of an admin stay.
+#[test]
+fn changed_rules_and_redelivery_apply() {
+    let directory = tempfile::tempdir().unwrap();
+    let start = |rules, redelivery| {
+        Node::start_with(directory.path(), &[("store.eviction_rules", rules), redelivery])
+    };
+    let rules = |node: &Node| {
+        let rule = |rule: &Value| {
+            format!("{} {}", rule["class"].as_str().unwrap(), rule["prefix"].as_str().unwrap())
+        };
+        let mut all =
+            Vec::from_iter(node.get("/v1/eviction").json()["rules"].as_array().unwrap().iter().map(rule));
+        all.sort();
+        all.join(", ")
+    };
+    let node = start("last prefix=a, last prefix=b, last prefix=c", ("store.redeliver_prefixes", "queue:"));
+    for prefix in ["b", "own"] {
+        assert!(node.client(&["evict", "rule", "--prefix", prefix, "never"]).status.success());
+    }
+    node.kill();
+    let node = start("last prefix=b, never prefix=c, last prefix=d", ("store.redeliver_pops", "no"));
+    assert_eq!(rules(&node), "last d, never b, never c, never own");
+    assert_eq!(settings(&node)["redeliver_prefixes"], "");
+}
+
+/// Goal: a store with the earlier default `lru` evicts only if it had a limit, or if somebody has named that policy.
+#[test]
+fn the_earlier_default_evicts_only_in_a_cache() {
+    let (lru, limit) = (("store.eviction", "lru"), ("store.max_keys", "9"));
+    for (first, later, evicts) in [(None, None, false), (None, Some(lru), true), (Some(limit), None, true)] {
+        let directory = tempfile::tempdir().unwrap();
+        // This level does not record that a policy is named, so its log is that of a default.
+        let old = Vec::from_iter([lru, ("cluster.max_level", "4")].into_iter().chain(first));
+        Node::start_with(directory.path(), &old).terminate();
+        let node = Node::start(directory.path());
+        assert!(node.client(&["cluster", "level", "raise"]).status.success());
+        node.terminate();
+        std::fs::remove_file(directory.path().join("store.json")).unwrap();
+        Node::start_with(directory.path(), later.as_slice()).terminate();
+        let node = Node::start(directory.path());
+        for max_keys in [0, 2] {
+            change(&node, &json!({ "max_keys": max_keys }));
+        }
+        let statuses = ["a", "b", "c"].map(|key| node.put(&format!("/v1/kv/{key}"), b"v").status);
+        assert_eq!(statuses, [201, 201, if evicts { 201 } else { 507 }], "{first:?} {later:?}");
+        assert_eq!(keys(&node).contains("a"), !evicts);
+    }
 }
 
 /// Goal: the number of voters follows the setting, up and down.

@@ -63,6 +63,14 @@ impl Node {
         Ok(Node { child, log, address, directory: directory.to_owned() })
     }
 
+    /// Starts a node, and waits only until it listens.
+    pub fn begin(command: Command, directory: &Path) -> Node {
+        let (child, mut log) = spawn(command, "serve", directory, &[]);
+        let line = log.wait_for("http listens").expect("the log says where");
+        let address = line["address"].as_str().and_then(|text| text.parse().ok()).expect("an address");
+        Node { child, log, address, directory: directory.to_owned() }
+    }
+
     /// Starts a process that runs in place of a node. It answers the probes of a node.
     pub fn maintain(directory: &Path) -> Node {
         Node::stand_in(Command::new(PROGRAM), "maintenance", directory)

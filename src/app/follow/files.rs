@@ -9,6 +9,7 @@ use super::settings::FollowedSettings;
 use crate::app::due_flags::Record;
 use crate::app::notes::SavedRecord;
 use crate::app::open::Opened;
+use crate::directory::Applied;
 use crate::raft::Node;
 use crate::service::Kv;
 
@@ -36,7 +37,7 @@ impl Followed {
         let password = FollowedPassword::new(&opened.setup);
         let settings = FollowedSettings::new(opened);
         (password.is_some() || settings.is_some()).then(|| {
-            let saved = SavedRecord::read(&opened.setup);
+            let saved = SavedRecord::read(&opened.setup, Applied::Flags);
             let record = opened.followed.clone();
             Followed {
                 node: opened.node.clone(),

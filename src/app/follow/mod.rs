@@ -8,4 +8,4 @@ mod password;
 mod settings;
 
 pub(super) use files::Followed;
-pub(super) use settings::read_settings;
+pub(super) use settings::{await_valid_settings, read_settings};

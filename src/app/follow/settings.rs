@@ -9,15 +9,18 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 
-use crate::app::due_flags::{Record, record as record_of, split_due};
+use tokio::time::sleep;
+
+use crate::app::due_flags::{Record, has_changed, record as record_of, split_due};
 use crate::app::open::Opened;
 use crate::app::retry::{await_quorum, settle_briefly};
 use crate::boxed::spawn_blocking;
 use crate::config::{Config, SettingsFile};
 use crate::disk::Real;
 use crate::kubernetes::{ApiServer, Pod};
-use crate::model::{Assignment, Principal, SETTINGS, Storage, sha1_hex};
+use crate::model::{Assignment, Policy, Principal, SETTINGS, SettingsChange, Storage, sha1_hex};
 use crate::raft::Node;
 use crate::service::Kv;
 use crate::text;
@@ -27,6 +30,13 @@ const FIRST_FILE: &str = "first-file";
 
 /// The key of the record for the uid of the StatefulSet under which the limits were last applied.
 const STATEFUL_SET: &str = "stateful-set";
+
+/// The keys of the record for the policy, and for the path of a file that names none.
+const POLICY: &str = "eviction";
+const NO_POLICY: &str = "file-without-policy";
+
+/// How often a first start reads an invalid file again.
+const RETRY_DELAY: Duration = Duration::from_secs(1);
 
 const KEEP_KEYS_ADVICE: &str = "give the settings that the cluster has, or remove keep_keys; with Helm, set the values \
                                 `store.*` or settingsJob.allowEviction=true";
@@ -50,6 +60,23 @@ pub(in crate::app) fn read_settings(path: &Path) -> Result<Vec<u8>, String> {
     text::read(&Real, path).map_err(|error| format!("{}: {error}", path.display()))
 }
 
+/// Waits until the file is valid. A first start does that before it creates anything, so a restart waits again.
+pub(in crate::app) async fn await_valid_settings(path: &Path) {
+    let mut logged = None;
+    while let Err(error) = read(path).await.and_then(|contents| SettingsFile::parse(path, &contents)) {
+        if logged.as_ref() != Some(&error) {
+            tracing::error!(error, "this node does not start until cluster.settings_file is valid");
+        }
+        logged = Some(error);
+        sleep(RETRY_DELAY).await;
+    }
+}
+
+async fn read(path: &Path) -> Result<Vec<u8>, String> {
+    let path = path.to_owned();
+    spawn_blocking(move || read_settings(&path)).await.map_err(|panic| panic.to_string())?
+}
+
 impl FollowedSettings {
     pub(super) fn new(opened: &Opened) -> Option<FollowedSettings> {
         let path = opened.setup.extras.settings_file.clone()?;
@@ -67,11 +94,11 @@ impl FollowedSettings {
     }
 
     pub(super) async fn apply(&mut self, kv: &Kv, record: &mut Record) -> Result<(), String> {
-        let mut contents = self.read().await?;
+        let mut contents = read(&self.path).await?;
         if self.contents.as_ref() != Some(&contents) {
             await_quorum(kv).await?;
             // The file may have changed during the wait.
-            contents = self.read().await?;
+            contents = read(&self.path).await?;
         } else if self.is_applied {
             return Ok(());
         }
@@ -89,18 +116,16 @@ impl FollowedSettings {
         Ok(())
     }
 
-    async fn read(&self) -> Result<Vec<u8>, String> {
-        let path = self.path.clone();
-        spawn_blocking(move || read_settings(&path)).await.map_err(|panic| panic.to_string())?
-    }
-
     /// The limits apply together, and each other setting by itself: it may need a higher feature level.
     async fn apply_file(&mut self, kv: &Kv, record: &mut Record, file: &SettingsFile) -> Result<(), String> {
         let is_in_file = |label: &str| file.assignments.iter().any(|(setting, _)| setting.label() == label);
         record.retain(|key, _| is_in_file(key) || SETTINGS.iter().all(|setting| setting.label() != key));
-        let has_changed =
-            |(setting, value): &Assignment| record.get(setting.label()) != Some(&value.to_string());
-        let (due, _) = split_due(&file.assignments, has_changed);
+        let (_, policy) = SettingsChange::of(&file.assignments);
+        self.record_default_policy(record, policy);
+        if let Some(policy) = policy {
+            settle_briefly(|| kv.settings.name_policy(policy)).await?;
+        }
+        let (due, _) = split_due(&file.assignments, |value| has_changed(record, value));
         let (others, limits): (Vec<_>, Vec<_>) =
             due.into_iter().partition(|(setting, _)| setting.is_in_registry());
         self.find_stateful_set(record).await;
@@ -113,6 +138,19 @@ impl FollowedSettings {
             errors.extend(self.apply_part(kv, record, file, part).await.err());
         }
         if errors.is_empty() { Ok(()) } else { Err(errors.join("; ")) }
+    }
+
+    /// Records a file without a policy as one with `lru`. The chart of 0.6 has that line by default, so after a rollback
+    /// it would be new, and replace the policy of an admin. It is new only if it appears in the same file.
+    fn record_default_policy(&self, record: &mut Record, policy: Option<Policy>) {
+        let path = self.path.display().to_string();
+        let lru = Policy::Lru.name();
+        if policy.is_none() {
+            record.insert(POLICY.to_owned(), lru.to_owned());
+            record.insert(NO_POLICY.to_owned(), path);
+        } else if record.remove(NO_POLICY) == Some(path) {
+            record.retain(|key, value| key != POLICY || value != lru);
+        }
     }
 
     async fn find_stateful_set(&mut self, record: &Record) {

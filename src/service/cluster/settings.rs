@@ -2,12 +2,11 @@
 
 use std::sync::Arc;
 
-use super::key_loss::StoreLimits;
 use crate::boxed::boxed;
 use crate::commands::{Batch, Call, Lookup, Requests, Terms};
 use crate::model::{
-    Assignment, Command, Feature, Mode, Outcome, Parameter, Policy, Prefixes, Principal, SETTINGS, Setting,
-    SettingType, SettingValue, Settings, SettingsChange, Storage, Transaction,
+    Assignment, Command, Eviction, Feature, Mode, Outcome, Parameter, Policy, Prefixes, Principal, SETTINGS,
+    Setting, SettingType, SettingValue, Settings, SettingsChange, Storage, StoreLimits, Transaction,
 };
 use crate::raft::{Consistency, Node};
 use crate::service::access::{AuditTrail, Authorizer};
@@ -124,14 +123,21 @@ impl ClusterSettings {
         self.change(&Principal::Node.into(), others).await
     }
 
+    /// Records that this node's configuration names `policy`, if that is the stored one. The policy then holds at a first
+    /// limit, and in a new shard.
+    pub(crate) async fn name_policy(&self, policy: Policy) -> Result<(), Error> {
+        self.access.settle(&Principal::Node, Consistency::Linearizable).await?;
+        if self.node.readings().is_policy_named() || policy != self.node.settings().eviction.into() {
+            return Ok(());
+        }
+        self.mark_policy(&Context::of_node(self.config.deadline())).await?;
+        Ok(self.node.barrier(Consistency::Linearizable, self.config.deadline()).await.map(drop)?)
+    }
+
     /// How these assignments endanger the keys of this shard, if they do.
     pub(crate) fn loss(&self, assignments: &[Assignment]) -> Option<String> {
         let store = self.node.store_status();
-        let old = StoreLimits {
-            max_bytes: store.max_bytes,
-            max_keys: store.max_keys,
-            policy: self.node.readings().eviction_policy(),
-        };
+        let old = self.node.readings().store_limits();
         let (change, policy) = SettingsChange::of(assignments);
         let new = StoreLimits {
             max_bytes: change.max_bytes.unwrap_or(old.max_bytes),
@@ -163,7 +169,12 @@ impl ClusterSettings {
     }
 
     async fn set_in_shard(&self, caller: &Requester, assignments: &[Assignment]) -> Result<(), Error> {
-        let (change, policy) = SettingsChange::of(assignments);
+        let (mut change, policy) = SettingsChange::of(assignments);
+        let was_named = self.node.readings().is_policy_named();
+        if !was_named && self.node.settings().eviction == Eviction::Lru {
+            // Apply would evict by the default in the log, as soon as there is a limit.
+            change.eviction.get_or_insert(Eviction::NoEviction);
+        }
         let refinement = policy.and_then(Policy::refinement);
         let transaction = Transaction {
             mode: if refinement.is_some() { Mode::Multi } else { Mode::Each },
@@ -184,8 +195,9 @@ impl ClusterSettings {
             [Outcome::Denied(denial), ..] => return Err((*denial).into()),
             _ => return Err(Error::unexpected("the outcome of a configure")),
         }
-        if policy == Some(Policy::Lru) {
-            boxed(self.note_chosen_lru(context)).await;
+        // A cache also keeps its policy while it has no limit.
+        if policy.is_some() || was_named {
+            boxed(self.mark_policy(context)).await?;
         }
         Ok(())
     }
@@ -214,17 +226,20 @@ impl ClusterSettings {
         check(&executed.into_replies())
     }
 
-    /// Records in this shard that an admin has chosen `lru`. That only changes reports, so a failure is logged.
-    async fn note_chosen_lru(&self, context: &Context<'_>) {
-        if !self.node.level().has(Feature::Parameters) || self.parameter(Parameter::LruChosen).is_some() {
-            return;
+    /// Records in this shard that its policy is named.
+    async fn mark_policy(&self, context: &Context<'_>) -> Result<(), Error> {
+        if !self.node.level().has(Feature::Parameters) || self.parameter(Parameter::PolicyNamed).is_some() {
+            return Ok(());
         }
         let requests = Requests::of(&[b"config", b"set", b"maxmemory-policy", b"1"]);
         let terms = Terms { principal: *context.principal, reply_bytes: 1 << 10, ..Terms::default() };
         let batch = Batch::new(&[config_set(&requests)], terms);
-        if let Err(error) = self.node.writes().evaluate(batch, &context.write_options()).await {
-            tracing::warn!(%error, "the choice of the eviction policy was not recorded for INFO");
-        }
+        let marked = self.node.writes().evaluate(batch, &context.write_options()).await;
+        marked.map_err(Error::from).and_then(|replies| check(&replies)).map_err(|error| {
+            Error::Unconfirmed(format!(
+                "the settings are stored, but the policy may not be: repeat the request: {error}"
+            ))
+        })
     }
 }
 

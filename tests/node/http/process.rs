@@ -2,17 +2,6 @@
 
 use crate::harness::Node;
 
-/// Goal: `store.*` seed a new cluster only; a difference is logged at the start and changes nothing.
-#[test]
-fn seeds_do_not_change_a_cluster() {
-    let directory = tempfile::tempdir().expect("a directory");
-    Node::start_with(directory.path(), &[("store.max_bytes", "10000")]).kill();
-    let node = Node::start_with(directory.path(), &[("store.max_bytes", "20000")]);
-    assert_eq!(node.get("/v1/stats").json()["store"]["max_bytes"], 10_000);
-    let said = node.terminate().said;
-    assert!(said.contains("store.* only seeds a new cluster"), "{said}");
-}
-
 /// Goal: on a signal the node turns unready, still serves, then ends with status 0; a restart finds all.
 #[test]
 fn shutdown_drains() {

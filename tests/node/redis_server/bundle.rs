@@ -74,7 +74,7 @@ fn directives_and_old_levels_keep_their_redelivery() {
     }
 }
 
-/// Goal: the restart of a member does not turn redelivery on, which can run a job twice.
+/// Goal: the restart of a member does not turn redelivery on, which can run a job twice. A changed variable does.
 #[test]
 fn a_cluster_keeps_redelivery_off() {
     let mut servers = members(&[]);
@@ -82,6 +82,9 @@ fn a_cluster_keeps_redelivery_off() {
     start_ready(&mut servers[0], &[]);
     servers[0].connect().check(&[(GET_PREFIXES, "[redeliver-prefixes ]")]);
     assert!(admin(&servers[0], "evict list").contains("collections"));
+    servers[0].set("KVORUM_REDELIVER_PREFIXES", "mail");
+    start_ready(&mut servers[0], &[]);
+    servers[0].connect().check(&[(GET_PREFIXES, "[redeliver-prefixes mail]")]);
 }
 
 /// Goal: only a restore that an operator has asked for replaces the files of Redis.
