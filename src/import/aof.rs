@@ -25,13 +25,30 @@ use crate::store::Entry;
 const MANIFEST: &str = ".manifest";
 const MAX_MANIFEST_BYTES: u64 = 64 << 20;
 
+/// The command that marks append-only files as older than the store. Redis exits, and prints it as an unknown one.
+const MARK: &str = "Kvorum has newer writes than these files. Start Kvorum in this directory, stop it with SIGTERM, and then \
+     start Redis";
+
+/// The end of the name of an increment that holds only the mark.
+pub(crate) const MARKER_SUFFIX: &str = ".outdated";
+
+const OUTDATED: &str = "it marks these files as outdated, so they lack the last writes of their server. Run BGREWRITEAOF \
+     before you copy such files";
+
 #[derive(Default)]
 pub(super) struct Replay {
+    /// Whether the last file has had the mark.
+    is_marked: bool,
     store: Offline,
     libraries: BTreeMap<Vec<u8>, Vec<u8>>,
     failures: Failures,
     /// The first error of each command that may affect any key, such as a script.
     untracked: BTreeMap<Vec<u8>, String>,
+}
+
+/// The mark, as a file has it.
+pub(crate) fn outdated_mark() -> String {
+    format!("*1\r\n${}\r\n{MARK}\r\n", MARK.len())
 }
 
 /// The files of an append-only directory or of its manifest, in order. `None` for any other path.
@@ -87,6 +104,7 @@ pub(super) fn read(
     visit: &mut Visit<'_>,
 ) -> Result<Replay, Error> {
     let mut replay = Replay::default();
+    let last = paths.iter().rfind(|path| !path.to_string_lossy().ends_with(MARKER_SUFFIX));
     for path in paths {
         let (start, mut input) = first.take().map_or_else(|| open(disk, path, progress, "replay"), Ok)?;
         let mut offset = 0;
@@ -105,10 +123,13 @@ pub(super) fn read(
         if let Some(offset) = replay.run_all(path, &mut input, offset)? {
             let reason = format!("the data is truncated in the command or transaction at offset {offset}");
             // Redis loads such a file too: a crash leaves it, and that write was never acknowledged.
-            if Some(path) != paths.last() {
+            if Some(path) != last {
                 return Err(wrong(path, Error::Corrupt, &reason));
             }
             warnings.push(wrong(path, Error::Corrupt, &format!("{reason}, which is ignored")).to_string());
+        }
+        if std::mem::take(&mut replay.is_marked) {
+            warnings.push(wrong(path, Error::Corrupt, OUTDATED).to_string());
         }
     }
     replay.visit(visit).map_err(|error| Error::Corrupt(error.to_string()))?;
@@ -165,6 +186,11 @@ impl Replay {
                 }
             };
             offset += length;
+            if words == [MARK.as_bytes()] {
+                self.is_marked = true;
+                whole = if queued.is_empty() { offset } else { whole };
+                continue;
+            }
             // Redis logs a renamed command under its new name.
             if let Some(name) = words.first_mut()
                 && let Some(original) = renames::original(name)

@@ -31,7 +31,7 @@ mod run;
 mod server;
 pub(crate) mod undo;
 
-pub(crate) use aof::manifest;
+pub(crate) use aof::{MARKER_SUFFIX, manifest, outdated_mark};
 pub(crate) use error::{CANNOT_FOLLOW, Error, NAME_THE_PORT};
 pub(crate) use file::from_file;
 pub(crate) use follow::{Ending, NOT_COMPARED, follow};

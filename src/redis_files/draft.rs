@@ -35,9 +35,18 @@ impl Draft {
 
     pub(super) fn with_text(folder: &Folder, target: &Path, text: &str) -> io::Result<Draft> {
         let draft = Draft::create(folder, target)?;
-        draft.file.write_at(0, text.as_bytes())?;
-        draft.file.sync_all()?;
-        Ok(draft)
+        draft.append(text).map(|()| draft)
+    }
+
+    pub(super) fn append(&self, text: &str) -> io::Result<()> {
+        self.file.write_at(self.file.len()?, text.as_bytes())?;
+        self.file.sync_all()
+    }
+
+    /// The same file, for another name in its directory.
+    pub(super) fn renamed(mut self, target: &Path) -> Draft {
+        self.target = target.to_owned();
+        self
     }
 
     /// Writes and syncs an RDB file. `admit` gets the length of each piece first, and may end the work. Returns a warning if

@@ -55,15 +55,35 @@ impl Folder {
 
     /// The first file of each kind that exists, in the order of their priority.
     pub(super) fn existing(&self) -> Vec<&Path> {
-        // Redis 6 leaves an empty append-only file until the first write.
-        let is_blank = |path: &Path| {
-            path == self.paths.single_aof && self.read_start(path).is_ok_and(|start| start.is_empty())
-        };
         self.kinds()
             .map(|kind| self.head(kind))
             .into_iter()
-            .filter(|path| self.exists(path) && !is_blank(path))
+            .filter(|path| self.exists(path) && !self.is_blank(path))
             .collect()
+    }
+
+    /// Whether append-only files have no data: Redis 6 leaves an empty file until the first write, and a mark may stand alone.
+    pub(super) fn is_blank(&self, head: &Path) -> bool {
+        if head == self.paths.single_aof {
+            return self.read_start(head).is_ok_and(|start| start.is_empty())
+                || self.mark_offset(head) == Some(0);
+        }
+        matches!(&self.listed(head)[..], [only] if self.mark_offset(only) == Some(0))
+    }
+
+    /// Whether append-only files have the [mark](super::mark).
+    pub(super) fn is_marked(&self, head: &Path) -> bool {
+        self.mark_offset(self.listed(head).last().map_or(head, PathBuf::as_path)).is_some()
+    }
+
+    /// The offset of the mark, if a file ends with it.
+    pub(super) fn mark_offset(&self, path: &Path) -> Option<u64> {
+        let mark = import::outdated_mark().into_bytes();
+        let file = self.disk.open_read(path).ok()?;
+        let offset = file.len().ok()?.checked_sub(mark.len() as u64)?;
+        let mut end = vec![0; mark.len()];
+        file.read_exact_at(offset, &mut end).ok()?;
+        (end == mark).then_some(offset)
     }
 
     /// The file that Redis would open first.

@@ -11,6 +11,7 @@
 //!
 //! * One rename replaces what Redis would load, so a kill leaves the earlier files or the new ones.
 //! * The record has a file before that file gets its name. Any other file is moved aside, and never overwritten.
+//! * Append-only files that lack writes get a [mark], and the record has the marked files before they exist.
 //! * The log has every write of a file before that file gets its name.
 //! * A start that cannot tell which side is newer exits, and changes neither.
 //! * The deadlines in the files follow the wall clock, also where cluster time does not.
@@ -18,6 +19,7 @@
 mod decision;
 mod draft;
 mod folder;
+mod mark;
 mod publish;
 mod record;
 mod saver;

@@ -10,8 +10,10 @@ use std::path::{Path, PathBuf};
 
 use super::draft::Draft;
 use super::folder::Folder;
+use super::mark::{marker, quoted, unmark_single, unmarked_manifest};
 use super::record::{FileSet, Fingerprint, Record, State, file_name};
 use crate::disk::parent;
+use crate::import::outdated_mark;
 use crate::service::RedisFile;
 
 /// The new files of a set.
@@ -58,6 +60,14 @@ impl<'a> Drafts<'a> {
         self.listed.first().unwrap_or(&self.head)
     }
 
+    /// Gives complete append-only files the [mark](super::mark).
+    pub(super) fn mark(&mut self) -> io::Result<()> {
+        let Some(last) = self.listed.last() else { return self.head.append(&outdated_mark()) };
+        let (marker, line) = marker(self.folder, last.target())?;
+        self.listed.push(marker);
+        self.head.append(&line)
+    }
+
     pub(super) fn publish(self, record: &mut Record, state: State) -> io::Result<FileSet> {
         let folder = self.folder;
         let head = self.head.target();
@@ -73,8 +83,10 @@ impl<'a> Drafts<'a> {
             state: Some(state),
             is_rejected: None,
         };
-        let old = folder.fingerprints(head)?;
-        let is_foreign = !old.is_empty() && !record.find(&new.place, &old).is_some_and(|set| set.is_own);
+        let mut old = folder.fingerprints(head)?;
+        let is_own = record.find(&new.place, &old).is_some_and(|set| set.is_own);
+        let is_foreign = !(old.is_empty() || is_own || folder.is_blank(head) && folder.is_marked(head));
+        let old_marker = old.pop_if(|last| head == folder.paths.manifest && last.is_marker());
         let aside = is_foreign.then(|| Aside::new(folder, head, &old));
         record.sets.push(new.clone());
         if let Err(error) = folder.write_record(record).and_then(|()| self.rename(aside.as_ref())) {
@@ -87,6 +99,9 @@ impl<'a> Drafts<'a> {
         }
         if let Some(aside) = aside {
             aside.finish()?;
+        }
+        if let Some(marker) = old_marker {
+            _ = folder.disk.remove(&head.with_file_name(marker.name));
         }
         for set in record
             .replace(new.clone())
@@ -106,6 +121,7 @@ impl<'a> Drafts<'a> {
 }
 
 /// The move of a set that Kvorum has not written. Links keep it whole in both places until the head is replaced.
+/// It loses its mark, so that Redis can load it again.
 struct Aside<'a> {
     folder: &'a Folder,
     head: &'a Path,
@@ -128,7 +144,12 @@ impl<'a> Aside<'a> {
             // `finish` moves a file that cannot be linked.
             _ = disk.hard_link(&self.head.with_file_name(&file.name), &self.kept.with_file_name(&file.name));
         }
-        disk.hard_link(self.head, &self.kept).or_else(|_| disk.rename(self.head, &self.kept))?;
+        if self.head == self.folder.paths.manifest && self.folder.is_marked(self.head) {
+            Draft::with_text(self.folder, &self.kept, &unmarked_manifest(self.folder, self.head)?)?
+                .publish()?;
+        } else {
+            disk.hard_link(self.head, &self.kept).or_else(|_| disk.rename(self.head, &self.kept))?;
+        }
         tracing::warn!(
             file = %self.head.display(),
             to = %self.kept.display(),
@@ -149,6 +170,7 @@ impl<'a> Aside<'a> {
                 disk.remove(&from)?;
             }
         }
+        unmark_single(self.folder, &self.kept)?;
         disk.sync_dir(parent(&self.kept))
     }
 }
@@ -160,13 +182,5 @@ fn remove_listed(folder: &Folder, head: &Path, set: &FileSet) {
         if Fingerprint::of(&*folder.disk, &path).is_ok_and(|present| present.as_ref() == Some(file)) {
             _ = folder.disk.remove(&path);
         }
-    }
-}
-
-fn quoted(name: &str) -> String {
-    if name.contains([' ', '"', '\'']) {
-        format!("\"{}\"", name.replace('"', "\\\""))
-    } else {
-        name.to_owned()
     }
 }

@@ -11,6 +11,7 @@ use xxhash_rust::xxh3::Xxh3;
 
 use crate::directory::REDIS_RECORD;
 use crate::disk::{self, Disk, SharedDisk};
+use crate::import::MARKER_SUFFIX;
 use crate::rdb::Dialect;
 use crate::snapshot::DataVersion;
 use crate::store::Store;
@@ -30,7 +31,7 @@ pub(super) struct Record {
     format: u32,
     /// The dialect of the server that Kvorum has replaced, if one of its files has named it.
     pub(super) dialect: Option<Dialect>,
-    /// A place has several sets while its files are being replaced, and after a kill at that time.
+    /// A place has several sets while its files are being replaced, after a kill at that time, and once they are marked.
     pub(super) sets: Vec<FileSet>,
     /// The directives of the last start.
     pub(super) flags: Option<Flags>,
@@ -139,6 +140,11 @@ impl Record {
 }
 
 impl FileSet {
+    /// Whether it is a manifest that lists only a marker.
+    pub(super) fn is_blank(&self) -> bool {
+        matches!(&self.files[..], [_, only] if only.is_marker())
+    }
+
     /// Such files are recorded only so that the log names them once.
     pub(super) fn is_unselected(&self) -> bool {
         self.is_rejected == Some(false)
@@ -154,11 +160,26 @@ impl State {
     pub(super) fn is_current(&self, cluster: u128, store: &Store) -> bool {
         self.cluster == format!("{cluster:032x}") && self.version.is_current(store, self.unchanged_until)
     }
+
+    /// Whether the store has writes that the files lack. A member that is still catching up with its own files has none.
+    pub(super) fn is_outdated(&self, cluster: u128, store: &Store) -> bool {
+        let is_ahead = self.cluster == format!("{cluster:032x}") && self.version.revision > store.revision();
+        !is_ahead && !self.is_current(cluster, store)
+    }
 }
 
 impl Fingerprint {
     /// `None` if there is no such file.
     pub(super) fn of(disk: &dyn SharedDisk, path: &Path) -> io::Result<Option<Fingerprint>> {
+        Fingerprint::with_suffix(disk, path, &[])
+    }
+
+    /// The fingerprint that the file will have once a few bytes are appended.
+    pub(super) fn with_suffix(
+        disk: &dyn SharedDisk,
+        path: &Path,
+        suffix: &[u8],
+    ) -> io::Result<Option<Fingerprint>> {
         let name = file_name(path);
         let file = match disk.open_read(path) {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
@@ -172,11 +193,15 @@ impl Fingerprint {
             }
             file => file?,
         };
-        let bytes = file.len()?;
+        let length = file.len()?;
+        let bytes = length + suffix.len() as u64;
         let mut end = vec![0; bytes.min(HASHED_BYTES) as usize];
         let mut hash = Xxh3::new();
         for offset in [0, bytes - end.len() as u64] {
-            file.read_exact_at(offset, &mut end)?;
+            let stored_bytes = (length - offset).min(end.len() as u64);
+            let (stored, appended) = end.split_at_mut(stored_bytes as usize);
+            file.read_exact_at(offset, stored)?;
+            appended.copy_from_slice(&suffix[..appended.len()]);
             hash.update(&end);
         }
         Ok(Some(Fingerprint { name, bytes, hash: hash.digest() }))
@@ -184,6 +209,10 @@ impl Fingerprint {
 
     pub(super) fn is_empty(&self) -> bool {
         self.bytes == 0
+    }
+
+    pub(super) fn is_marker(&self) -> bool {
+        self.name.ends_with(MARKER_SUFFIX)
     }
 
     pub(super) fn is_unreadable(&self) -> bool {

@@ -12,8 +12,9 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::folder::Folder;
+use super::mark::mark;
 use super::publish::Drafts;
-use super::record::{FileSet, Record, State};
+use super::record::{FileSet, Fingerprint, Record, State};
 use crate::boxed::{boxed, spawn_blocking};
 use crate::clock::{Clock, Stopwatch, SystemClock};
 use crate::config::SavePoint;
@@ -22,6 +23,7 @@ use crate::model::Timestamp;
 use crate::raft::{Consistency, Node, Saves};
 use crate::service::RedisFile;
 use crate::snapshot::{DataVersion, LiveContents};
+use crate::store::Store;
 
 /// Maximum wait for the proof that a member has every acknowledged write.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
@@ -29,6 +31,9 @@ const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
 /// A failed save is repeated after this time, plus a multiple of the time that it took.
 const RETRY_DELAY: Duration = Duration::from_secs(5);
 const RETRY_FACTOR: u32 = 20;
+
+/// The files of BGREWRITEAOF stay without a mark this long, so that a backup job can copy them.
+const COPY_TIME: Duration = Duration::from_secs(300);
 
 const NOT_CURRENT: &str = "this member cannot confirm that it has every acknowledged write; `kvorum export --local` saves its own state";
 
@@ -38,6 +43,8 @@ pub(crate) struct Saver {
     record: Mutex<Record>,
     dump: Mutex<Status>,
     append_only: Mutex<Status>,
+    /// That of a store without a write.
+    empty_version: DataVersion,
     /// Ends all saves but those of the stop.
     stopping: CancellationToken,
 }
@@ -57,6 +64,18 @@ struct Status {
     warning: Option<String>,
     /// The files that this process wrote last.
     written: Option<FileSet>,
+    marking: Marking,
+}
+
+/// The progress of the [mark](super::mark) of the present append-only files.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Marking {
+    /// They get it once they lack a write, but not before this time.
+    Due(Instant),
+    /// The last attempt has failed, and the log has the reason.
+    Failed,
+    /// They have it, or are somebody else's.
+    Done,
 }
 
 #[derive(Clone, Copy)]
@@ -64,6 +83,8 @@ struct Job {
     kind: RedisFile,
     is_append_only: bool,
     is_last: bool,
+    /// Whether a client has asked for the files, perhaps to copy them.
+    is_requested: bool,
 }
 
 impl Saver {
@@ -75,14 +96,15 @@ impl Saver {
             dump: Mutex::new(Status::read(&folder, &record, RedisFile::Dump)),
             append_only: Mutex::new(Status::read(&folder, &record, RedisFile::AppendOnly)),
             record: Mutex::new(record),
+            empty_version: DataVersion::of(&Store::new()),
             stopping: CancellationToken::new(),
             node,
             folder,
         })
     }
 
-    /// Starts a save. It counts as running when this returns, and goes on without the future. `cut` is dropped once
-    /// the contents are fixed.
+    /// Starts a save. It counts as running when this returns, and goes on without the future. A client's command passes `cut`,
+    /// which is dropped once the contents are fixed.
     pub(crate) fn save(
         self: &Arc<Saver>,
         kind: RedisFile,
@@ -92,7 +114,9 @@ impl Saver {
         self.status(kind).lock().running += 1;
         let saver = Arc::clone(self);
         let task = tokio::spawn(boxed(async move {
-            let result = saver.run(Job { kind, is_append_only, is_last: false }, cut).await;
+            let result = saver
+                .run(Job { kind, is_append_only, is_last: false, is_requested: cut.is_some() }, cut)
+                .await;
             saver.status(kind).lock().running -= 1;
             result
         }));
@@ -113,7 +137,8 @@ impl Saver {
         self.node.dumps().prepare_last_dump().await;
         let mut result = Ok(());
         for &kind in kinds {
-            result = result.and(self.run(Job { kind, is_append_only, is_last: true }, None).await);
+            result = result
+                .and(self.run(Job { kind, is_append_only, is_last: true, is_requested: false }, None).await);
         }
         result
     }
@@ -145,6 +170,82 @@ impl Saver {
             saver.folder.write_record(&changed).map(|()| *record = changed)
         })
         .await;
+    }
+
+    /// Marks the append-only files if they lack a write. A stop ends the time for a copy. A failure is repeated by the next call.
+    pub(crate) async fn mark_outdated(self: &Arc<Saver>, is_stopping: bool) {
+        let is_due = move |saver: &Saver| match saver.append_only.lock().marking {
+            Marking::Due(at) => is_stopping || at <= Instant::now(),
+            marking => marking == Marking::Failed,
+        };
+        if !is_due(self) || self.record.try_lock().is_some_and(|record| !self.may_be_outdated(&record)) {
+            return;
+        }
+        let saver = Arc::clone(self);
+        _ = spawn_blocking(move || {
+            let mut record = saver.record.lock();
+            // A save may have replaced the files meanwhile.
+            let marked = if is_due(&saver) { saver.mark(&mut record) } else { Ok(false) };
+            let marking = &mut saver.append_only.lock().marking;
+            match marked {
+                Ok(true) => *marking = Marking::Done,
+                Err(error) if *marking != Marking::Failed => {
+                    *marking = Marking::Failed;
+                    tracing::error!(%error, "cannot mark the append-only files as outdated: after a kill, Redis would serve them");
+                }
+                _ => {}
+            }
+        })
+        .await;
+    }
+
+    /// Reads no file, so an idle server can ask every second.
+    fn may_be_outdated(&self, record: &Record) -> bool {
+        let missing = self.missing_set();
+        let mut sets = record.sets.iter().filter(|set| set.place == missing.place).peekable();
+        if sets.peek().is_none() {
+            self.is_outdated(missing.state.as_ref())
+        } else {
+            sets.any(|set| self.is_outdated(set.state.as_ref()))
+        }
+    }
+
+    /// Files that were passed over have no state, and never equal the store.
+    fn is_outdated(&self, state: Option<&State>) -> bool {
+        let cluster = self.node.identity().0;
+        self.node.inspect(|store| state.is_none_or(|state| state.is_outdated(cluster, store))) == Some(true)
+    }
+
+    /// Without append-only files, Redis starts with an empty store.
+    fn missing_set(&self) -> FileSet {
+        FileSet {
+            place: self.folder.place(RedisFile::AppendOnly),
+            files: Vec::new(),
+            is_own: true,
+            state: Some(State::new(self.node.identity().0, self.empty_version, true)),
+            is_rejected: None,
+        }
+    }
+
+    /// Returns whether the present files need no further call. Blocks.
+    fn mark(&self, record: &mut Record) -> io::Result<bool> {
+        let folder = &self.folder;
+        let head = folder.target(RedisFile::AppendOnly, record.dialect.unwrap_or(folder.default_dialect));
+        let files = folder.fingerprints(head)?;
+        let missing = self.missing_set();
+        let set = match record.find(&missing.place, &files) {
+            _ if folder.is_marked(head) => return Ok(true),
+            _ if files.iter().all(Fingerprint::is_empty) => missing,
+            // Redis itself rejects a manifest that cannot be read, or that lists no file.
+            Some(set) if head != folder.paths.manifest || files.len() > 1 => set.clone(),
+            _ => return Ok(true),
+        };
+        if !self.is_outdated(set.state.as_ref()) {
+            return Ok(false);
+        }
+        mark(folder, record, head, set)?;
+        tracing::info!(file = %head.display(), "marked as outdated: Redis loads these files again after a clean stop or BGREWRITEAOF");
+        Ok(true)
     }
 
     pub(crate) fn is_due(&self, kind: RedisFile, points: &[SavePoint]) -> bool {
@@ -206,8 +307,7 @@ impl Saver {
 
     fn write(&self, job: Job, contents: LiveContents<'_>) -> io::Result<()> {
         let stopwatch = Stopwatch::start();
-        let mut record = self.record.lock();
-        let dialect = record.dialect.unwrap_or(self.folder.default_dialect);
+        let dialect = self.record.lock().dialect.unwrap_or(self.folder.default_dialect);
         let head = self.folder.target(job.kind, dialect);
         let version = contents.version;
         let state = State::new(self.node.identity().0, version, job.is_append_only);
@@ -217,7 +317,7 @@ impl Saver {
         {
             return Ok(());
         }
-        let drafts = Drafts::create(&self.folder, job.kind, head)?;
+        let mut drafts = Drafts::create(&self.folder, job.kind, head)?;
         let warning =
             drafts.rdb().write_rdb(contents, dialect, self.node.dumps().clock_offset(), &|bytes| {
                 self.admit(job, parent(head), bytes)
@@ -226,6 +326,15 @@ impl Saver {
         if !Handle::current().block_on(self.node.peers().sync_log(self.node.status().node.0, Instant::now()))
         {
             return Err(io::Error::other("the log cannot be synced"));
+        }
+        // The lock comes only now, so that a long save does not delay the mark of the present files.
+        let mut record = self.record.lock();
+        let is_marked = job.kind == RedisFile::AppendOnly
+            && !job.is_last
+            && !job.is_requested
+            && self.is_outdated(Some(&state));
+        if is_marked {
+            drafts.mark()?;
         }
         observe(&self.node, &mut record);
         let written = drafts.publish(&mut record, state)?;
@@ -237,7 +346,9 @@ impl Saver {
         }
         status.warning = warning;
         status.version = version;
-        status.written = Some(written);
+        status.written = Some(written).filter(|_| !is_marked);
+        status.marking =
+            Marking::Due(Instant::now() + if job.is_requested { COPY_TIME } else { Duration::ZERO });
         status.saved_at = SystemClock.wall();
         status.since = Instant::now();
         status.count += 1;
@@ -283,6 +394,7 @@ impl Status {
             error: None,
             warning: None,
             written: None,
+            marking: Marking::Due(Instant::now()),
         }
     }
 }

@@ -314,6 +314,7 @@ impl Start {
         let [kind, _] = self.folder.kinds();
         let file = self.folder.head(kind).display();
         let state = recorded(&self.folder, record, kind).and_then(|set| set.state.as_ref());
+        let state = state.filter(|_| !self.folder.is_blank(self.folder.head(kind)));
         let Some(saved) = state.map(|state| state.version) else { return Ok(()) };
         let changes = node.dumps().data_version().changes_since(saved);
         if saved.is_after(node.dumps().data_version()) {
@@ -337,10 +338,13 @@ impl Start {
             let head = folder.head(kind);
             let file = head.display();
             let is_expected = folder.exists(head)
-                || record.sets.iter().any(|set| set.place == folder.place(kind) && set.is_own);
+                || record
+                    .sets
+                    .iter()
+                    .any(|set| set.place == folder.place(kind) && set.is_own && !set.is_blank());
             match compare(folder, record, kind) {
                 _ if kind != selected && recorded(folder, record, kind).is_some() => {}
-                Files::Absent if kind == selected && is_expected => {
+                Files::Absent if kind == selected && is_expected && !folder.is_marked(head) => {
                     tracing::warn!(%file, "this file is missing or empty, and is not loaded: the store keeps its keys until FLUSHALL");
                 }
                 Files::Unreadable => {

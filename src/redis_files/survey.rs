@@ -81,7 +81,11 @@ pub(super) fn recorded<'a>(folder: &Folder, record: &'a Record, kind: RedisFile)
     let place = folder.place(kind);
     let is_renamed = record.sets.iter().all(|set| set.place != place);
     let mut sets = record.sets.iter().filter(|set| is_renamed || set.place == place);
-    sets.rfind(|set| set.files.iter().map(Fingerprint::content).eq(files.iter().map(Fingerprint::content)))
+    let is_equal = |set: &FileSet, files: &[Fingerprint]| {
+        set.files.iter().map(Fingerprint::content).eq(files.iter().map(Fingerprint::content))
+    };
+    // Redis 7 moves a single file under a new manifest before it exits at the mark.
+    sets.rfind(|set| is_equal(set, &files) || files.len() == 2 && is_equal(set, &files[1..]))
 }
 
 pub(super) fn compare(folder: &Folder, record: &Record, kind: RedisFile) -> Files {
@@ -89,7 +93,7 @@ pub(super) fn compare(folder: &Folder, record: &Record, kind: RedisFile) -> File
     let was_selected =
         was_append_only(record).unwrap_or(folder.is_append_only) == (kind == RedisFile::AppendOnly);
     match recorded(folder, record, kind).filter(|set| !set.is_unselected() && record.loading.is_none()) {
-        _ if files.iter().all(Fingerprint::is_empty) => Files::Absent,
+        _ if files.iter().all(Fingerprint::is_empty) || folder.is_blank(folder.head(kind)) => Files::Absent,
         Some(set) if set.state.is_some() || set.is_rejected.is_some() || was_selected => Files::Known,
         Some(_) => Files::PassedOver,
         None if files.iter().any(Fingerprint::is_unreadable) => Files::Unreadable,

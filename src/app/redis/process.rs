@@ -20,7 +20,7 @@ use crate::telemetry;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Bounds the age of the append-only files that a backup job copies, or that a kill leaves.
+/// Bounds the age of the append-only files that remain if the store is lost.
 const REWRITE_POINT: SavePoint = SavePoint { after: Duration::from_secs(3_600), changes: 1 };
 
 const OPEN_HTTP: &str = "protected mode needs a password while other machines can reach `http.listen`";
@@ -53,6 +53,7 @@ impl Process {
                 () = &mut stopped => return,
                 _ = ticks.tick() => {}
             }
+            self.mark_outdated(false).await;
             self.saver.update_record().await;
             let points = self.values.lock().save_points();
             if self.saver.is_due(RedisFile::Dump, &points) {
@@ -62,6 +63,13 @@ impl Process {
             if rewrites && self.saver.is_due(RedisFile::AppendOnly, &[REWRITE_POINT]) {
                 drop(self.save(RedisFile::AppendOnly));
             }
+        }
+    }
+
+    /// Without `appendonly`, Redis would not load the append-only files.
+    async fn mark_outdated(&self, is_stopping: bool) {
+        if self.is_append_only() {
+            self.saver.mark_outdated(is_stopping).await;
         }
     }
 
@@ -88,8 +96,10 @@ impl Process {
             return Ok(());
         }
         // Members that stop together may have no quorum after the drain, so the proof at its start counts too.
-        let (early, ()) = tokio::join!(self.saver.catch_up(), drain);
+        // A supervisor kills a stop that takes long, so the files are marked before and after the last writes.
+        let (early, (), ()) = tokio::join!(self.saver.catch_up(), drain, self.mark_outdated(true));
         self.saver.cancel();
+        self.mark_outdated(true).await;
         match (early, self.saver.catch_up().await) {
             (_, Ok(())) => {}
             // The only member has applied every write that it has acknowledged.

@@ -1,10 +1,9 @@
 //! The files that the server writes for Redis and for backup jobs.
 
 use std::fs;
-use std::io::{BufRead, BufReader};
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::Command;
 
 use super::data::write_commands;
 use super::server::Server;
@@ -165,8 +164,8 @@ fn foreign_files_are_moved_aside() {
     server.assert_logged("dump.rdb.kept-2");
 }
 
-/// Goal: after a kill at any sync of a stop, Redis loads the old or the new keys, Kvorum has the new ones and knows its
-/// own files, and the files of Redis survive.
+/// Goal: after a kill at any sync of a stop, Redis loads the old or the new keys or exits at the mark, Kvorum has the new
+/// ones and knows its own files, and the files of Redis survive.
 #[test]
 fn a_stop_can_be_killed_at_any_step() {
     let Some(real) = Redis::find("8").filter(|_| require("strace")) else {
@@ -181,17 +180,7 @@ fn a_stop_can_be_killed_at_any_step() {
             let mut server = Server::new();
             server.with_real(&real, flags[0], |link| link.call("SET k old"));
             server.start(&flags).check(&[("SET k new", "OK")]);
-            let mut tracer = Command::new("strace")
-                .args(["-f", "-o/dev/null", "-efsync", &format!("-einject=fsync:signal=KILL:when={step}")])
-                .arg(format!("-p{}", server.pid().as_raw_nonzero()))
-                .stderr(Stdio::piped())
-                .spawn()
-                .unwrap();
-            let mut messages = BufReader::new(tracer.stderr.take().unwrap()).lines();
-            let is_attached = messages.next().unwrap().unwrap().contains("attached");
-            server.terminate();
-            tracer.wait().unwrap();
-            if !is_attached {
+            if !server.kill_at_sync(step, |server| _ = server.terminate()) {
                 return skip("strace may not attach to a process");
             }
             let is_saved = server.log().contains("saved");
@@ -204,7 +193,15 @@ fn a_stop_can_be_killed_at_any_step() {
                     .unwrap()
                     .success()
             );
-            seen.push(copy.with_real(&real, flags[0], |link| link.call("GET k")));
+            if flags[0] == KINDS[1] && copy.stops_real(&real) {
+                seen.push("marked".to_owned());
+            } else {
+                seen.push(copy.with_real(&real, flags[0], |link| link.call("GET k")));
+                assert!(
+                    seen.last().unwrap() == "new" || !server.log().contains("marked as outdated"),
+                    "step {step}"
+                );
+            }
             // Redis has rewritten the files, perhaps from the old keys.
             copy.try_start(&flags)
                 .unwrap_or_else(|| copy.start_from("store", &flags))
@@ -222,7 +219,12 @@ fn a_stop_can_be_killed_at_any_step() {
         }
         seen.sort();
         seen.dedup();
-        assert_eq!(seen, ["new", "old"]);
+        if flags[0] == KINDS[1] {
+            // The mark may be there before the stop.
+            assert_eq!(seen[..2], ["marked", "new"]);
+        } else {
+            assert_eq!(seen, ["new", "old"]);
+        }
     }
 }
 

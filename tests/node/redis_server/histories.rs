@@ -13,7 +13,7 @@ use std::path::PathBuf;
 
 use tempfile::NamedTempFile;
 
-use super::dumps::{KINDS, wait_for_saves};
+use super::dumps::{KINDS, has, wait_for_saves};
 use super::server::Server;
 use crate::harness::eventually;
 use crate::harness::link::Link;
@@ -149,6 +149,9 @@ impl History {
     }
 
     fn run_redis(&mut self) {
+        if self.model.is_append_only && has(&self.server.path(HEADS[1]), ".outdated") {
+            return assert!(self.server.stops_real(&self.redis));
+        }
         let flags = Vec::from_iter(KINDS[self.kind()].split(' ').chain(["--appendfsync", "always"]));
         let redis = Redis::start_with(&self.redis, &self.server.path(""), &flags);
         let mut link = redis.connect();

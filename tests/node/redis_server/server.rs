@@ -1,10 +1,11 @@
 //! [`Server`]: a directory and a port, in which `redis-server` starts again and again.
 
 use std::fs;
+use std::io::{BufRead, BufReader};
 use std::net::{SocketAddr, TcpStream};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, ExitStatus};
+use std::process::{Child, Command, ExitStatus, Stdio};
 
 use rustix::process::{Pid, Signal, kill_process};
 use tempfile::{NamedTempFile, TempDir};
@@ -156,6 +157,26 @@ impl Server {
         Pid::from_child(self.child.as_ref().unwrap())
     }
 
+    /// Runs `cause`, and kills the server at the sync of this number, counted from 1. Returns `false` if strace cannot attach.
+    pub(super) fn kill_at_sync(&mut self, step: usize, cause: impl FnOnce(&mut Server)) -> bool {
+        let mut tracer = Command::new("strace")
+            .args(["-f", "-o/dev/null", "-efsync", &format!("-einject=fsync:signal=KILL:when={step}")])
+            .arg(format!("-p{}", self.pid().as_raw_nonzero()))
+            .stderr(Stdio::piped())
+            .spawn()
+            .unwrap();
+        let mut messages = BufReader::new(tracer.stderr.take().unwrap()).lines();
+        let is_attached = messages.next().unwrap().unwrap().contains("attached");
+        cause(self);
+        self.kill();
+        tracer.wait().unwrap();
+        is_attached
+    }
+
+    pub(super) fn has_ended(&mut self) -> bool {
+        self.child.as_mut().unwrap().try_wait().unwrap().is_some()
+    }
+
     /// Waits until the process ends by itself.
     pub(super) fn wait(&mut self) -> ExitStatus {
         wait(&mut self.child.take().unwrap())
@@ -186,6 +207,25 @@ impl Server {
         link.begin(&["SHUTDOWN SAVE"]);
         assert_eq!(link.rest(), b"");
         result
+    }
+
+    /// Whether Redis exits at the mark of outdated append-only files. Otherwise it must load them.
+    #[track_caller]
+    pub(super) fn stops_real(&self, program: &Path) -> bool {
+        let mut redis = Command::new(program)
+            .args(["--port", "0", "--unixsocket", "redis.sock", "--save", "", "--appendonly", "yes"])
+            .current_dir(&self.directory)
+            .stdout(Stdio::piped())
+            .spawn()
+            .unwrap();
+        let mut lines = BufReader::new(redis.stdout.take().unwrap()).lines().map(Result::unwrap);
+        let end = lines.find(|line| line.contains("eady to accept") || line.contains("Start Kvorum in this"));
+        let is_stopped = end.expect("Redis fails for another reason").contains("Kvorum");
+        if !is_stopped {
+            redis.kill().unwrap();
+        }
+        assert_eq!(wait(&mut redis).code(), is_stopped.then_some(1));
+        is_stopped
     }
 
     /// The names in a subdirectory, sorted.
