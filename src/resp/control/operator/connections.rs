@@ -48,7 +48,7 @@ pub(crate) async fn list(
 ) -> Result<(), Failure> {
     let mut outcome = run(session, request).await?;
     outcome.check_versions()?;
-    // An error would stop the workers that look for their own connection at their start, as those of RQ do.
+    // An error would take the list from operators and from the monitors of queues for as long as one member is down.
     for cause in &outcome.missing {
         outcome.reply.lines += &(Client::describe_remark(cause.to_string().replace(' ', "-")) + "\n");
     }
