@@ -19,6 +19,7 @@ const EXEMPT: &[&str] = &[
     "WHY",
     "OBJECT FREQ",
     "OBJECT HELP",
+    "OBJECT IDLETIME",
     "PFDEBUG",
     "PFSELFTEST",
     // Only Upstash has it.

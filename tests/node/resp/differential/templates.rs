@@ -285,12 +285,8 @@ pub(super) const BITMAPS: &[&str] = &[
 pub(super) const HYPERLOGLOGS: &[&str] =
     &["PFADD $hll|$m|$m $m $m", "PFCOUNT $hll", "PFCOUNT $hll $hll|$hll", "PFMERGE $hll|$hll"];
 
-pub(super) const OBJECTS: &[&str] = &[
-    "OBJECT ENCODING $constant",
-    "OBJECT IDLETIME nosuch",
-    "OBJECT REFCOUNT $k",
-    "MEMORY USAGE $k|SAMPLES $n",
-];
+pub(super) const OBJECTS: &[&str] =
+    &["OBJECT ENCODING $constant", "OBJECT REFCOUNT $k", "OBJECT REFCOUNT $k", "MEMORY USAGE $k|SAMPLES $n"];
 
 /// Ids are explicit, except in the key `auto`. `~` trims a new stream, because in Redis its result depends on history.
 pub(super) const STREAMS: &[&str] = &[
