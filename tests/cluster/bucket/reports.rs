@@ -17,7 +17,7 @@ fn await_report(node: &Node, reason: Option<&str>) {
     };
     eventually("the header", || {
         let page = String::from_utf8(node.get("/stats").body).unwrap();
-        let alarm = page.split_once("</header>")?.0.split_once(r#"class="alarm""#)?.1;
+        let alarm = page.split_once("</header>")?.0.split_once(r#"class="alarm""#)?.1.split_once("</p>")?.0;
         is_expected(Some(alarm).filter(|alarm| !alarm.contains(" hidden>"))).then_some(())
     });
     eventually("the status", || {
