@@ -25,8 +25,7 @@ use tokio::time::{Instant, sleep};
 use super::error::ClusterError;
 use super::options::off_runtime;
 use crate::boxed::join_all;
-use crate::directory::OpenError;
-use crate::directory::{Directory, GivenPromise};
+use crate::directory::{Directory, GivenPromise, OpenError};
 use crate::member::Member;
 use crate::model::Level;
 use crate::raft::Transport;
@@ -289,10 +288,8 @@ impl Formation {
     /// One attempt to join through the member that has invited this node, if one has.
     pub(super) async fn accept_invitation(&self) -> Option<NewMember> {
         let member = self.bootstrap.invited_by.lock().clone()?;
-        let joined = self.join(&self.link(&member)?).await;
-        let log =
-            |reason: &String| tracing::debug!(reason, "the member that invited this node does not admit it");
-        joined.inspect_err(log).ok().map(|identity| NewMember { identity })
+        let log = |reason: &String| tracing::debug!(reason, "the inviting member does not admit this node");
+        self.join(&self.link(&member)?).await.inspect_err(log).ok().map(|identity| NewMember { identity })
     }
 
     /// One attempt to get into a cluster. The inner error says what the node is waiting for.
