@@ -11,19 +11,30 @@ use super::spec::{Flags, Keys, Spec};
 use super::table::Lookup;
 use crate::model::code::Code;
 use crate::model::{
-    Access, Command, Database, HashSlot, Key, KeyScope, Mutation, PopId, Principal, Receipts, Version,
-    Victims,
+    Access, Command, Database, HashSlot, Key, KeyScope, Mutation, PopId, Principal, Receipts, Timestamp,
+    Version, Victims,
 };
 
 /// An upper bound for the encoding of a word, or of a watched key, without its bytes.
 const WORD_BYTES: usize = 4;
 const WATCH_BYTES: usize = 24;
+const ABSENCE_BYTES: usize = 36;
 
 /// A request whose command is known, and which has the right number of words.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Call<'a> {
     pub(crate) spec: &'static Spec,
     pub(crate) request: Request<'a>,
+}
+
+/// A point in the log of a shard at which a watched key was missing. It has not come and gone between WATCH and this point.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Absence {
+    /// The low half of the id of the shard's cluster.
+    pub(crate) cluster: u64,
+    pub(crate) index: u64,
+    /// The time of the store at WATCH.
+    pub(crate) at: Timestamp,
 }
 
 /// How commands run.
@@ -37,6 +48,8 @@ pub(crate) struct Terms {
     pub(crate) is_touching: bool,
     /// The versions that WATCH saw. A transaction runs only if they hold; a pipeline only reports a change.
     pub(crate) watched: Vec<(Key, Version)>,
+    /// One for each watched key of a transaction, or empty if none of them was missing.
+    pub(crate) absences: Vec<Option<Absence>>,
     /// The memory that the client has for replies.
     pub(crate) reply_bytes: usize,
     /// The accounted bytes that the commands may add before a node runs out of memory.
@@ -189,7 +202,20 @@ impl Terms {
     /// An upper bound for the size of the watched keys and the receipts in a message.
     pub(crate) fn size(&self) -> usize {
         let watched = self.watched.iter().map(|(key, _)| WATCH_BYTES + key.as_bytes().len());
-        watched.chain(self.receipts.iter().map(|receipts| receipts.size())).sum()
+        let receipts = self.receipts.iter().map(|receipts| receipts.size());
+        watched.chain(receipts).sum::<usize>() + self.absences.len() * ABSENCE_BYTES
+    }
+
+    /// Moves the absences on to the entry at `applied`. If a key `has_left` since its absence, the transaction gets a
+    /// version that cannot hold. Any leader understands that, also one that ignores absences.
+    pub(crate) fn check_absences(&mut self, applied: u64, has_left: impl Fn(&Key, &Absence) -> bool) {
+        for ((key, version), absence) in self.watched.iter_mut().zip(&mut self.absences) {
+            match absence {
+                Some(absence) if has_left(key, absence) => *version = Version::NEVER,
+                Some(absence) => absence.index = absence.index.max(applied),
+                None => {}
+            }
+        }
     }
 }
 

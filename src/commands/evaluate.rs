@@ -202,8 +202,11 @@ impl Evaluation<'_, '_> {
     fn has_watched_change(&mut self) -> Result<bool, Fault> {
         self.view.confine(Reach::Any);
         let mut has_change = false;
-        for (key, version) in &self.terms.watched {
+        for (n, (key, version)) in self.terms.watched.iter().enumerate() {
             has_change |= !self.view.is_at(key, *version)?;
+            if let Some(Some(absence)) = self.terms.absences.get(n) {
+                has_change |= self.view.is_leaving(key, absence.at)?;
+            }
         }
         Ok(has_change)
     }

@@ -48,7 +48,7 @@ mod table;
 mod target;
 
 pub(crate) use access::{Refusal, allows, check_restrictions, is_rule_name, may_monitor, refusal};
-pub(crate) use batch::{Batch, Call, Counts, Crossing, Replies, Status, Terms};
+pub(crate) use batch::{Absence, Batch, Call, Counts, Crossing, Replies, Status, Terms};
 pub(crate) use control::absent::{advice, is_absent};
 pub(crate) use control::connection::pong;
 pub(crate) use control::functions::reply_to_repeat;

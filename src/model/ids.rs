@@ -16,6 +16,8 @@ pub struct Version(pub u64);
 impl Version {
     /// Marks an absent key.
     pub const ABSENT: Version = Version(0);
+    /// A version that no key has, present or absent.
+    pub(crate) const NEVER: Version = Version(u64::MAX);
 
     /// The result of [`Version::restore_step`] if the clock is not set, or is behind the revision.
     pub(crate) const FALLBACK_STEP: u64 = 1 << 32;

@@ -47,6 +47,7 @@ mod status;
 mod time;
 mod types;
 
+pub(crate) use apply::TrackedKey;
 pub(crate) use apply::{Base, Compacted, FeedReader, Settlement, Waiter};
 pub use apply::{Gone, Noted, Removals};
 pub use cluster::{Cluster, MemberStatus};

@@ -75,7 +75,7 @@ pub(crate) use gate::{
     Bodies, Chunk, ClusterPoint, ClusterStats, RedisSessions, SessionCommands, StatsScope, TooSlow,
 };
 pub use gate::{Gate, ReadExpiry};
-pub(crate) use keys::{CollectionEntry, Content, Search};
+pub(crate) use keys::{CollectionEntry, Content, Search, Sighting};
 pub(crate) use keys::{DeletePrefix, PrefixDeleted, Traced};
 pub use keys::{Step, StepDone, Tally};
 pub use kv::{Kv, MoveStep, Reshard};

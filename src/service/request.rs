@@ -41,15 +41,12 @@ impl Precondition {
         match self {
             Precondition::Is(condition) => (condition, Vec::new()),
             Precondition::AnyOf(mut versions) => {
-                let first = versions.pop().unwrap_or(NO_VERSION);
+                let first = versions.pop().unwrap_or(Version::NEVER);
                 (Condition::Version(first), versions)
             }
         }
     }
 }
-
-/// A version that no key has, present or absent.
-const NO_VERSION: Version = Version(u64::MAX);
 
 /// Writes a value.
 #[derive(Debug)]

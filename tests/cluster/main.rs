@@ -23,6 +23,7 @@ mod levels;
 mod linearizability;
 mod load;
 mod membership;
+mod missing_keys;
 mod partitions;
 mod pauses;
 mod redis_clients;

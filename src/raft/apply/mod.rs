@@ -35,6 +35,7 @@ pub(crate) use blocked::Waiter;
 pub(crate) use feed::{Compacted, FeedReader};
 pub(crate) use lru_sample::{LruSample, SAMPLE_SIZE};
 pub(crate) use memory_limit::MemoryLimit;
+pub(crate) use removals::TrackedKey;
 pub use removals::{Gone, Noted, Removals};
 pub(crate) use replica::Replica;
 pub(crate) use retention::{Base, Retention};

@@ -22,13 +22,18 @@
 //! life of its key, so the table does not return it.
 //!
 //! A swap of two databases has no list of keys either. The table returns no record of these databases from before it.
+//!
+//! WATCH asks whether a missing key has left since some entry. The answer is yes if the table may have forgotten that. So
+//! that a busy store does not fail every slow transaction, the last removal of a tracked key is never forgotten.
 
-use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, VecDeque};
 use std::hash::{BuildHasher, RandomState};
+use std::sync::Arc;
 
 use parking_lot::Mutex;
 
-use crate::model::{Class, Database, Key, Reason, Timestamp};
+use crate::model::{Class, Database, HashSlot, Key, Reason, ShardState, Timestamp};
 use crate::store::{Effects, Garbage};
 
 /// The maximum number of sets. A power of two.
@@ -46,6 +51,9 @@ const MAX_PARTIAL_FLUSHES: usize = 16;
 /// Hashes that are noted under one hold of the table's lock. Apply waits for the table no longer than that
 /// takes.
 const HASHES_PER_LOCK: usize = 256;
+
+/// The latest keys that stay tracked for the clients of other shards. This node does not learn when those are done.
+const REMOTE_KEYS: usize = 1 << 14;
 
 /// Why and when a key was removed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -75,6 +83,32 @@ struct Table {
     floor: u64,
     /// The index of the last swap of each database.
     swaps: [u64; Database::COUNT],
+    /// Keys may have left unseen up to this index, as in the entries that a snapshot stands for.
+    unseen_until: u64,
+    /// The index at which each hash slot has last come from another shard.
+    arrivals: BTreeMap<HashSlot, u64>,
+    /// By the hash of the key.
+    tracked: BTreeMap<u64, Tracked>,
+    /// The hashes that are tracked for other shards, oldest first.
+    remote: VecDeque<u64>,
+}
+
+struct Tracked {
+    holders: usize,
+    /// The key was not removed after this index.
+    last_removal: u64,
+}
+
+/// Keeps the last removal of a key in the table until it is dropped.
+pub(crate) struct TrackedKey {
+    removals: Arc<Removals>,
+    hash: u64,
+}
+
+impl Drop for TrackedKey {
+    fn drop(&mut self) {
+        self.removals.table.lock().release(self.hash);
+    }
 }
 
 /// How much of an entry's effects is noted already.
@@ -178,9 +212,79 @@ impl Removals {
     pub(crate) fn last_swap(&self, database: Database) -> u64 {
         self.table.lock().swaps[database.index()]
     }
+
+    /// Notes that this node has not seen all removals up to the entry at `index`.
+    pub(super) fn skip_to(&self, index: u64) {
+        self.table.lock().unseen_until = index;
+    }
+
+    /// Notes the keys that the entry at `index` takes over from other shards, where they may have come and gone.
+    pub(super) fn note_arrivals(&self, old: &ShardState, new: &ShardState, index: u64) {
+        if old.catalog.rules != new.catalog.rules {
+            self.skip_to(index);
+        }
+        if !old.owned.includes(&new.owned) {
+            let gained = new.owned.iter().filter(|slot| !old.owned.contains(*slot));
+            self.table.lock().arrivals.extend(gained.map(|slot| (slot, index)));
+        }
+    }
+
+    pub(crate) fn track(self: &Arc<Self>, key: &Key) -> TrackedKey {
+        let hash = self.hash(key.database(), key.as_bytes());
+        self.table.lock().hold(hash);
+        TrackedKey { removals: Arc::clone(self), hash }
+    }
+
+    /// Tracks a key for a client of another shard, until [`REMOTE_KEYS`] others have followed.
+    pub(crate) fn track_remote(&self, key: &Key) {
+        let hash = self.hash(key.database(), key.as_bytes());
+        let mut table = self.table.lock();
+        if table.remote.len() == REMOTE_KEYS
+            && let Some(oldest) = table.remote.pop_front()
+        {
+            table.release(oldest);
+        }
+        table.hold(hash);
+        table.remote.push_back(hash);
+    }
+
+    /// Whether a key may have left its database after the entry at `index`.
+    pub(crate) fn has_left(&self, key: &Key, index: u64) -> bool {
+        let hash = self.hash(key.database(), key.as_bytes());
+        let slot = HashSlot::of(key.as_bytes());
+        let table = self.table.lock();
+        let arrival = table.arrivals.get(&slot).copied().unwrap_or(0);
+        let unlisted =
+            [table.certain_from(), table.swaps[key.database().index()], table.unseen_until, arrival];
+        table.last_removal(hash) > index || unlisted.into_iter().any(|last| last > index)
+    }
 }
 
 impl Table {
+    /// An index after which the key with this hash was not removed. A set forgets only its oldest record.
+    fn last_removal(&self, hash: u64) -> u64 {
+        if let Some(tracked) = self.tracked.get(&hash) {
+            return tracked.last_removal;
+        }
+        let Some(set) = self.sets.get(self.set_of(hash)) else { return 0 };
+        let oldest = || set.iter().map(|record| record.map_or(0, |record| record.index)).min().unwrap_or(0);
+        set.iter().flatten().find(|record| record.hash == hash).map_or_else(oldest, |record| record.index)
+    }
+
+    fn hold(&mut self, hash: u64) {
+        let last_removal = self.last_removal(hash);
+        self.tracked.entry(hash).or_insert(Tracked { holders: 0, last_removal }).holders += 1;
+    }
+
+    fn release(&mut self, hash: u64) {
+        if let Entry::Occupied(mut tracked) = self.tracked.entry(hash) {
+            tracked.get_mut().holders -= 1;
+            if tracked.get().holders == 0 {
+                tracked.remove();
+            }
+        }
+    }
+
     /// Records that the FLUSHALL at `index` removed `keys` keys, none of which is noted yet.
     fn begin_flush(&mut self, index: u64, keys: u64) {
         *self.partial_flushes.entry(index).or_default() += keys;
@@ -208,6 +312,9 @@ impl Table {
 
     /// Notes a removal. A late note, from another thread than apply, must not hide a newer removal.
     fn put(&mut self, hash: u64, gone: Gone, class: Class) {
+        if let Some(tracked) = self.tracked.get_mut(&hash) {
+            tracked.last_removal = tracked.last_removal.max(gone.index);
+        }
         if self.sets.is_empty() {
             // Most nodes remove nothing for a long time. So the memory is allocated at the first removal.
             self.sets.resize(SETS >> self.halvings, [None; WAYS]);
@@ -286,6 +393,26 @@ mod tests {
         assert!(recent > 0.99, "of half as many as there is room for, {recent} are remembered");
         let old = remembered(0, CAPACITY as u64);
         assert!(old < 0.01, "of what was removed long ago, {old} are remembered");
+    }
+
+    /// Goal: a forgotten removal counts as one of every key, except for those that are tracked.
+    #[test]
+    fn only_a_tracked_key_is_known_to_have_stayed_away() {
+        let removals = Arc::new(Removals::default());
+        removals.fit(0);
+        let tracked = [1, 2].map(|n| removals.track(&key(n)));
+        removals.track_remote(&key(3));
+        [2, 4].into_iter().for_each(|n| push(&removals, n, gone(Reason::Deleted, 6)));
+        let left = |index| [1, 2, 3, 4, 5].map(|n| removals.has_left(&key(n), index));
+        assert_eq!(left(5), [false, true, false, true, false]);
+        (10..20).for_each(|n| push(&removals, n, gone(Reason::Evicted, 7)));
+        assert_eq!(left(5), [false, true, false, true, true]);
+        assert_eq!(left(7), [false; 5]);
+        drop(tracked);
+        (0..REMOTE_KEYS).for_each(|_| removals.track_remote(&key(9)));
+        assert_eq!((left(5), removals.table.lock().tracked.len()), ([true; 5], 1));
+        removals.skip_to(8);
+        assert_eq!((left(7), left(8)), ([true; 5], [false; 5]));
     }
 
     /// Applies commands as the entry at `index`, and notes their removals.

@@ -254,6 +254,7 @@ impl Plan {
             }
             let mut terms = next.batch.terms.clone();
             terms.free_bytes = terms.free_bytes.min(*free_bytes);
+            terms.check_absences(0, |key, absence| replica.removals.has_left(key, absence.index));
             view.act_as(replica.store.read().accounts().rights(&terms.principal, view.now()).permit());
             let mutations = view.mutations().len();
             let pace = pacer(calls, end, next.deadline);

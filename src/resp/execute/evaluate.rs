@@ -74,8 +74,7 @@ pub(super) async fn execute(
     let is_atomic = terms.is_atomic;
     let operation = operation(calls, is_atomic);
     if session.watched.can_return && !is_atomic {
-        terms.watched =
-            session.watched.versions.iter().map(|(key, version)| (key.clone(), *version)).collect();
+        terms.watched = session.watched.expected();
     }
     terms.reports_reads =
         session.pipeline.tracks_other_keys && calls.iter().any(|call| call.spec.reads_other_keys());

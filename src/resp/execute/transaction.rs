@@ -1,8 +1,8 @@
 //! MULTI, EXEC, DISCARD and WATCH.
 //!
 //! The commands of a transaction wait in the connection until EXEC. Then the commands on keys run in one entry of the
-//! log, if the watched keys still have the versions that WATCH saw. Commands on the connection or the node change no
-//! key: `queued` runs each of them before or after that entry.
+//! log, if the watched keys still have the versions that WATCH saw, and no missing one has come and gone. Commands
+//! on the connection or the node change no key: `queued` runs each of them before or after that entry.
 
 use std::sync::atomic::Ordering::Relaxed;
 
@@ -14,17 +14,20 @@ use super::queued::Queued;
 use crate::boxed::boxed;
 use crate::commands::{Call, Control, Failure, Output, Request, Spec, Status, Terms};
 use crate::model::limits::{MAX_RESULT_BYTES, MAX_TRANSACTION_COMMANDS, MAX_VALUE_BYTES};
-use crate::model::{Answer, Key, Query, Version};
+use crate::model::{Key, Version};
 use crate::resp::control;
-use crate::resp::session::{Queue, Session, note};
+use crate::resp::session::{Queue, Session, Watched, note};
 use crate::resp::wire::WORD_BYTES;
-use crate::service::{Code, Consistency, Error, Executed, Fault};
+use crate::service::{Code, Executed, Fault};
 
 /// Most memory of the commands that wait for EXEC, beside the bytes of their words. It bounds their number.
 const MAX_QUEUED_BYTES: usize = 64 << 20;
 
 /// The memory of a queued word beside its bytes.
 const QUEUED_WORD_BYTES: usize = 32;
+
+/// The memory of a watched key beside its bytes, with its entry in the table of removals.
+const WATCHED_BYTES: usize = 160;
 
 const ABORTED: Failure = Failure::of("EXECABORT Transaction discarded because of previous errors.");
 
@@ -36,7 +39,8 @@ pub(super) fn is_immediate(spec: &Spec) -> bool {
 
 /// The memory of the queued commands, the watched keys and the subscriptions.
 pub(crate) fn session_bytes(session: &Session) -> usize {
-    let watched: usize = session.watched.versions.keys().map(|key| key.as_bytes().len() + WORD_BYTES).sum();
+    let watched: usize =
+        session.watched.versions.keys().map(|key| key.as_bytes().len() + WATCHED_BYTES).sum();
     let listening = session.listening.as_ref().map_or(0, |own| own.listener.bytes());
     watched + listening + session.queue.as_ref().map_or(0, |queue| queue.bytes)
 }
@@ -130,17 +134,14 @@ async fn note_versions(session: &mut Session, request: &Request<'_>) -> Result<(
     // Copies, because a shared key would keep the whole buffer of the request.
     let copy = |word: &[u8]| Key::parse(word.to_vec()).map(|key| key.in_database(request.database));
     let keys = request.words(1).map(copy).collect::<Result<Vec<_>, _>>()?;
-    let query = Query::Many(keys.iter().cloned().map(Query::Describe).collect());
     let kv = session.shared.gate.kv()?;
-    let read = kv.keys.ask(&session.caller(), "watch", &query, Consistency::Linearizable, false).await?;
-    let Answer::Many(answers) = read.answer else { return Err(Error::Internal.into()) };
+    let sightings = boxed(kv.keys.watch(&session.caller(), &keys)).await?;
     session.watched.swaps.entry(request.database).or_insert(kv.last_swap(request.database));
-    for (key, answer) in keys.into_iter().zip(answers) {
-        let Answer::Item(item) = answer else { return Err(Error::Internal.into()) };
-        let version = item.map_or(Version::ABSENT, |item| item.version);
+    for (key, seen) in keys.into_iter().zip(sightings) {
+        let version = seen.version;
         session.watched.can_return |=
             version == Version::ABSENT || kv.shards.can_swap_elsewhere(key.database());
-        session.watched.has_changed |= *session.watched.versions.entry(key).or_insert(version) != version;
+        session.watched.has_changed |= session.watched.versions.entry(key).or_insert(seen).version != version;
     }
     session.client.watched_keys.store(session.watched.versions.len(), Relaxed);
     Ok(())
@@ -164,7 +165,7 @@ pub(super) async fn commit(session: &mut Session, output: &mut Output) -> Result
     let calls = specs.into_iter().zip(requests.iter()).map(|(spec, request)| Call { spec, request });
     let mut calls: Vec<_> = calls.collect();
     session.pipeline.is_in_exec = true;
-    let result = boxed(run(session, &mut calls, watched.versions.into_iter().collect(), output)).await;
+    let result = boxed(run(session, &mut calls, &watched, output)).await;
     session.pipeline.is_in_exec = false;
     result
 }
@@ -172,17 +173,22 @@ pub(super) async fn commit(session: &mut Session, output: &mut Output) -> Result
 async fn run(
     session: &mut Session,
     calls: &mut [Call<'_>],
-    watched: Vec<(Key, Version)>,
+    watched: &Watched,
     output: &mut Output,
 ) -> Result<(), Failure> {
-    let queued = Queued::begin(session, calls, output.protocol, !watched.is_empty()).await;
+    let queued = Queued::begin(session, calls, output.protocol, !watched.versions.is_empty()).await;
     if session.is_closing {
         // The commands on keys would run without their database or their login.
         return Err(ABORTED);
     }
     yield_to_waiters(session, &queued.on_keys).await;
     let begun = Instant::now();
-    let mut terms = Terms { is_atomic: true, watched, ..queued.terms.clone() };
+    let mut terms = Terms {
+        is_atomic: true,
+        watched: watched.expected(),
+        absences: watched.absences(),
+        ..queued.terms.clone()
+    };
     let executed = evaluate::execute(session, &queued.on_keys, &mut terms, begun).await;
     let result = match executed.map(Executed::into_replies) {
         Ok(replies) if replies.saw_change => {

@@ -18,10 +18,10 @@ use super::replies::Replies;
 use super::sentinel::Sentinel;
 use super::slow_log::SlowLog;
 use super::subscribing::Subscribing;
-use crate::commands::{Call, Lookup, Output, Protocol, Request, Requests, Span, Spec};
+use crate::commands::{Absence, Call, Lookup, Output, Protocol, Request, Requests, Span, Spec};
 use crate::model::{Database, Key, PopId, Principal, Version, Victims};
 use crate::net::{Neighbours, ProxyProtocol, Stopping, Watch};
-use crate::service::{Connected, Consistency, Gate, Kv, Liveness, OpenPop, Origin, Requester};
+use crate::service::{Connected, Consistency, Gate, Kv, Liveness, OpenPop, Origin, Requester, Sighting};
 
 /// The state that all connections of both ports share.
 pub(crate) struct Shared {
@@ -151,11 +151,12 @@ impl Queue {
 /// The keys that guard the next transaction.
 #[derive(Debug, Default)]
 pub(crate) struct Watched {
-    /// The version of each key that WATCH saw first.
-    pub(crate) versions: BTreeMap<Key, Version>,
+    /// Each key as WATCH saw it first.
+    pub(crate) versions: BTreeMap<Key, Sighting>,
     /// Whether a WATCH failed. Then EXEC runs nothing: a client that pipelines has not seen the error yet.
     pub(crate) is_broken: bool,
-    /// Whether one of them can change and have its version again unseen: it was absent, or another shard can swap it.
+    /// Whether one of them can change and have its version again: another shard can swap it, or it was absent, which an
+    /// older leader does not follow up.
     pub(crate) can_return: bool,
     /// Whether a later command has seen one at another version.
     pub(crate) has_changed: bool,
@@ -164,10 +165,21 @@ pub(crate) struct Watched {
 }
 
 impl Watched {
+    /// The [versions](crate::commands::Terms::watched) that must hold.
+    pub(crate) fn expected(&self) -> Vec<(Key, Version)> {
+        self.versions.iter().map(|(key, seen)| (key.clone(), seen.version)).collect()
+    }
+
+    /// The [absences](crate::commands::Terms::absences) that must hold.
+    pub(crate) fn absences(&self) -> Vec<Option<Absence>> {
+        let absences = self.versions.values().map(|seen| seen.absence);
+        if absences.clone().any(|absence| absence.is_some()) { absences.collect() } else { Vec::new() }
+    }
+
     /// Whether a present key has left its database by a swap. A second swap brings it back with its version.
     pub(crate) fn is_swapped(&self, kv: &Kv) -> bool {
         let is_swapped = |database: Database| self.swaps.get(&database) != Some(&kv.last_swap(database));
-        self.versions.iter().any(|(key, version)| *version != Version::ABSENT && is_swapped(key.database()))
+        self.versions.iter().any(|(key, seen)| seen.version != Version::ABSENT && is_swapped(key.database()))
     }
 }
 

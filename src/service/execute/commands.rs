@@ -82,6 +82,7 @@ impl Executor {
                 let view = pin!(self.view(context, || keys(calls, terms), consistency));
                 self.failover.read_with_quorum(context.started, consistency, view).await?
             };
+            self.node.check_absences(terms);
             terms.reply_bytes = granted.max(READ_REPLY_BYTES);
             view.spare_bytes = self.node.memory().spare_bytes();
             let mut read = || evaluate(&mut view, None, calls, terms, &|view| pace(view, context.deadline));
@@ -107,6 +108,7 @@ impl Executor {
         terms: &mut Terms,
     ) -> Result<Replies, Error> {
         self.access.admits(&terms.principal)?;
+        self.node.check_absences(terms);
         terms.takes_tail = false;
         terms.free_bytes = self.node.memory().free_bytes();
         let batch = if self.levels.is_legacy() {

@@ -95,6 +95,10 @@ impl Executor {
         job: Job<'_>,
         is_counted: bool,
     ) -> Result<Option<Executed>, Error> {
+        // The store cannot check that a missing key has stayed away.
+        if !job.terms.absences.is_empty() {
+            return Ok(None);
+        }
         let Some((plan, shapes)) = self.plan(calls, job.terms) else { return Ok(None) };
         // The store does not learn the commands of a plan, so an evaluation has to reject them.
         if self.access.check_restrictions(&job.terms.principal, calls).is_err() {

@@ -136,13 +136,15 @@ impl Kv {
                 if work.is_use {
                     self.node.note_use(&read.answer);
                 }
-                let reply = Reply {
+                let absence = work.is_watch.then(|| self.keys.answer_watch(&query, &read.answer));
+                let mut reply = ReplyMessage::encode(Reply {
                     outcomes: Vec::new(),
                     answers: vec![read.answer],
                     failed_check: None,
                     now: read.now,
-                };
-                ShardReply::Reply(ReplyMessage::encode(reply))
+                });
+                reply.absence = absence;
+                ShardReply::Reply(reply)
             }
             ShardCall::Execute(request) => {
                 let consistency = consistency_of(request.work.consistency);

@@ -119,6 +119,15 @@ impl View<'_> {
             && stored.map_or(Version::ABSENT, |stored| stored.version) == version)
     }
 
+    /// Whether an absent key may have been present after `since`, although the store has not removed it yet: its deadline
+    /// is later, or the view has swapped its database.
+    pub(crate) fn is_leaving(&mut self, key: &Key, since: Timestamp) -> Result<bool, Fault> {
+        self.open(Access::Read, key)?;
+        let is_swapped = self.stored_database(key.database()) != key.database();
+        let stored = opened(&mut self.keys, key).stored.as_ref();
+        Ok(is_swapped || stored.is_some_and(|stored| !stored.entry.is_expired(since)))
+    }
+
     /// The number of keys, with those that have expired and are not removed yet.
     pub(crate) fn len(&mut self, database: Database) -> Result<u64, Fault> {
         self.permit.rights().as_role(Role::Reader).map_err(|denial| self.fail(Fault::Denied(denial)))?;

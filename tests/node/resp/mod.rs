@@ -28,3 +28,4 @@ mod space;
 mod statistics;
 mod streams;
 mod swap;
+mod watch;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use crate::commands::{
-    Batch, Counts, Crossing, Protocol, Replies, Requests, ScriptCall, Status, Terms, Turn,
+    Absence, Batch, Counts, Crossing, Protocol, Replies, Requests, ScriptCall, Status, Terms, Turn,
 };
 use crate::model::code::Code;
 use crate::model::{
@@ -55,6 +55,34 @@ pub(crate) struct BatchMessage {
     /// From level 6 on.
     #[prost(uint32, tag = "31")]
     victims: u32,
+    /// An older leader ignores them.
+    #[prost(message, repeated, tag = "32")]
+    absences: Vec<AbsenceMessage>,
+}
+
+/// An [`Absence`], or none.
+#[derive(Clone, Copy, PartialEq, prost::Message)]
+pub(crate) struct AbsenceMessage {
+    #[prost(fixed64, optional, tag = "1")]
+    cluster: Option<u64>,
+    #[prost(uint64, tag = "2")]
+    index: u64,
+    #[prost(uint64, tag = "3")]
+    at_ms: u64,
+}
+
+impl AbsenceMessage {
+    pub(crate) fn encode(absence: Option<Absence>) -> AbsenceMessage {
+        absence.map_or_else(AbsenceMessage::default, |Absence { cluster, index, at }| AbsenceMessage {
+            cluster: Some(cluster),
+            index,
+            at_ms: at.0,
+        })
+    }
+
+    pub(crate) fn decode(self) -> Option<Absence> {
+        Some(Absence { cluster: self.cluster?, index: self.index, at: Timestamp(self.at_ms) })
+    }
 }
 
 /// A [`Turn`].
@@ -113,6 +141,7 @@ impl BatchMessage {
             receipts,
             reports_reads: terms.reports_reads,
             victims: terms.victims as u32,
+            absences: terms.absences.iter().copied().map(AbsenceMessage::encode).collect(),
         };
         (transaction, message)
     }
@@ -135,6 +164,7 @@ impl BatchMessage {
             is_atomic: transaction.mode != Mode::Each,
             is_touching: self.is_touching,
             watched: watched.collect::<Option<_>>()?,
+            absences: self.absences.into_iter().map(AbsenceMessage::decode).collect(),
             reply_bytes: usize::try_from(self.reply_bytes).ok()?,
             free_bytes: self.free_bytes,
             origin: self.origin,

@@ -4,7 +4,7 @@
 use bytes::Bytes;
 use prost::Message;
 
-use super::batch::{BatchMessage, RepliesMessage};
+use super::batch::{AbsenceMessage, BatchMessage, RepliesMessage};
 use super::forward::{Forwarded, ItemMessage, Parts, ReadAt, frames};
 use crate::commands::{Batch, Replies};
 use crate::model::{
@@ -31,6 +31,9 @@ pub(crate) struct Work {
     /// Asks how often the key was read, in place of its value. Version 0.6 ignores this.
     #[prost(bool, tag = "5")]
     pub(crate) wants_uses: bool,
+    /// Whether the read is that of a WATCH. An older shard ignores it.
+    #[prost(bool, tag = "6")]
+    pub(crate) is_watch: bool,
 }
 
 /// A key or a prefix.
@@ -47,6 +50,9 @@ pub(crate) struct KeyMessage {
 pub(crate) struct ReplyMessage {
     #[prost(message, repeated, tag = "1")]
     frames: Vec<Forwarded>,
+    /// For the read of a WATCH.
+    #[prost(message, optional, tag = "2")]
+    pub(crate) absence: Option<AbsenceMessage>,
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -155,7 +161,7 @@ impl KeyMessage {
 
 impl ReplyMessage {
     pub(crate) fn encode(reply: Reply) -> ReplyMessage {
-        ReplyMessage { frames: frames(0, Ok(reply)) }
+        ReplyMessage { frames: frames(0, Ok(reply)), absence: None }
     }
 
     pub(crate) fn decode(self) -> Option<Reply> {

@@ -116,7 +116,7 @@ impl Generator {
         count
     }
 
-    /// Watches a key and then uses it. The key exists, because Kvorum does not notice a missing key come and go.
+    /// Watches a key and then uses it. The key exists, because in Kvorum any swap of its database changes a missing key.
     fn watch(&mut self) -> usize {
         let (key, templates) = match (self.scope, self.luck.below(5)) {
             (Scope::Strings, _) | (_, 0) => ("a", KEYS),
