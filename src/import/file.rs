@@ -28,10 +28,11 @@ pub(crate) fn from_file(options: &Options) -> Result<Report, Error> {
     let layout = Layout::read(&mut target)?;
     let mut warnings = Vec::new();
     let mut origin = Origin::default();
-    let has_same_time = !target.offset.is_zero() && !is_piped && is_backup_of(path, &mut target)?;
+    let is_off = !target.offset.is_zero() || !target.voters_offset.is_zero();
+    let has_same_time = is_off && !is_piped && is_backup_of(path, &mut target)?;
     let mut loader = Loader::new(&mut target, &layout, options)?;
     if has_same_time {
-        loader.keep_deadlines();
+        loader.expect_cluster_time();
     }
     let mut report = loader.run(|visit| {
         reader.read(&mut warnings, &mut |item| {

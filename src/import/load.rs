@@ -89,9 +89,9 @@ impl<'a> Loader<'a> {
         })
     }
 
-    /// For a source whose deadlines are in the time of the target already.
-    pub(super) fn keep_deadlines(&mut self) {
-        self.offset = ClockOffset::default();
+    /// For a source whose deadlines are in the cluster time of the target.
+    pub(super) fn expect_cluster_time(&mut self) {
+        self.offset = self.target.voters_offset.reversed();
     }
 
     /// Writes all items that `read` yields. A failure of the target takes precedence over its result.

@@ -72,8 +72,7 @@ pub(crate) fn into_store(
             Ok(())
         })?;
     for (key, entry) in replay.into_iter().flat_map(Replay::into_entries) {
-        let entry =
-            if offset.is_zero() { entry } else { entry.shifted(|deadline| offset.to_cluster(deadline)) };
+        let entry = entry.shifted(offset.reversed());
         match store.check_size(&entry) {
             _ if entry.deadline.is_some_and(|deadline| deadline <= now) => {}
             Ok(()) => store.insert(&key, entry),

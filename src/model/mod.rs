@@ -81,6 +81,6 @@ pub(crate) use shard::{
     AccountsCopy, Address, Attempt, Catalog, HashSlot, Import, Imported, Move, Operation, Phase, Placement,
     Rule, Rules, Shard, ShardId, ShardState, SlotRange, SlotSet, Transfer,
 };
-pub(crate) use stream::{Consumer, Delivery, Group, Section, StreamHeader, StreamId};
+pub(crate) use stream::{Consumer, Delivery, Group, Section, StreamHeader, StreamId, shift_stream_times};
 pub(crate) use tag::{FOREIGN_SENDER, Fence, Tag, TagRange, Tags};
 pub use time::{Timestamp, Ttl, TtlError};

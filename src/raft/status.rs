@@ -39,6 +39,8 @@ pub struct Status {
     pub max_level: Level,
     /// Its wall clock minus cluster time, in milliseconds: positive while the wall clock is ahead.
     pub clock_offset_ms: i64,
+    /// The same for a majority of the voters, if a leader has told it. It is 0 within a second.
+    pub voters_clock_offset_ms: Option<i64>,
     /// Whether it serves requests.
     pub ready: bool,
     /// Whether its disk is full and the node can free no space itself.

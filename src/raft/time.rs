@@ -1,7 +1,7 @@
 //! Cluster time: the time with which the leader stamps entries. Deadlines of keys are counted in it.
 //!
 //! Cluster time is based on the boot clock of the leader's machine. So it never goes back, and a step of a
-//! wall clock does not move it. While a node leads, it moves its course slowly toward the lower median wall
+//! wall clock does not move it. While a node leads, it moves its course slowly toward the median wall
 //! clock of the voters, by at most [`MAX_SLEW_PPM`].
 //!
 //! The leader's time travels with its messages. A follower estimates it from the last one, unless that is later than
@@ -10,6 +10,10 @@
 //! lower median of the wall clocks. Even then time does not begin before the last entry of the log, nor
 //! before the time that this node noted on disk (`time_note`).
 //!
+//! Clients name times by the wall clock. So the leader also keeps the offset from cluster time to the wall clocks of a
+//! majority of the voters, and sends it with its stamps. It is 0 unless a clock was set. An offset above [`MAX_SLEWED_MS`]
+//! stays, also through a cold start.
+//!
 //! ```text
 //! leading     now = at + (boot - since) * (1 + slew)      at, since: both clocks at the last steering
 //! following   now = boot + offset                         offset: stamp - boot
@@ -17,12 +21,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::sync::atomic::Ordering::{Acquire, Relaxed, Release};
+use std::sync::atomic::{AtomicBool, AtomicI64};
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use tokio::sync::Notify;
 
 use crate::clock::Clock;
-use crate::model::Timestamp;
+use crate::model::{ClockOffset, Timestamp};
 
 /// Largest difference in rate between cluster time and the boot clock, in parts per million.
 pub(crate) const MAX_SLEW_PPM: i64 = 500;
@@ -31,8 +38,15 @@ pub(crate) const MAX_SLEW_PPM: i64 = 500;
 pub(crate) const MIN_CLOCK_RATE_PERCENT: u32 = 70;
 
 /// The way out of a cluster time that is far from the wall clock.
-pub(crate) const CLOCK_ADVICE: &str = "If that clock is right, EXPIREAT is off by as much: `kvorum export` the keys, and \
-     `kvorum import` them into a new cluster (runbook KvorumClockOffset)";
+pub(crate) const CLOCK_ADVICE: &str = "If that clock is right, the deadlines in backups are off by as much. To end that, \
+     `kvorum export` the keys, and `kvorum import` them into a new cluster (runbook KvorumClockOffset)";
+
+/// Steering closes an offset up to this size, within six hours. It would take months for a larger one, and shift every
+/// deadline meanwhile.
+const MAX_SLEWED_MS: u64 = 10_000;
+
+/// An offset ends once steering has brought the clocks this close.
+const CLOSED_MS: u64 = 500;
 
 /// Steering aims to close the offset to the wall clocks in this time, within [`MAX_SLEW_PPM`].
 const SLEW_HORIZON: Duration = Duration::from_secs(10);
@@ -56,6 +70,7 @@ pub(crate) struct Clocks {
 /// * On a leader, time never goes back, and its rate differs from the boot clock by at most [`MAX_SLEW_PPM`].
 /// * A new leader starts at or after the time of the last entry in its log.
 /// * A step of a wall clock never moves time by a step.
+/// * The offset changes only as far as the wall clocks of a majority of the voters demand.
 ///
 /// An example: the leader stamps a key with a deadline in 10 s, and dies 4 s later. The new leader continues
 /// from its own estimate of cluster time, whatever its wall clock shows. So the key has 6 s left, plus or
@@ -71,6 +86,14 @@ pub(crate) struct ClusterTime {
     /// Cluster time that an earlier process noted in this data directory.
     noted: Timestamp,
     state: Mutex<State>,
+    /// The wall clocks of the voters minus cluster time. It is the noted one until `is_current`.
+    voters_offset_ms: AtomicI64,
+    /// Whether this process has led, or has had a stamp of a leader.
+    is_current: AtomicBool,
+    /// Whether the last leader has kept the offset. An older version does not.
+    is_agreed: AtomicBool,
+    /// Notified when the offset has changed.
+    pub(crate) offset_changed: Notify,
 }
 
 #[derive(Default)]
@@ -141,7 +164,52 @@ impl State {
 impl ClusterTime {
     /// A node that has no estimate yet. `noted` is a lower bound for a cold start.
     pub(crate) fn new(clock: Arc<dyn Clock>, noted: Timestamp) -> ClusterTime {
-        ClusterTime { clock, noted, state: Mutex::default() }
+        ClusterTime {
+            clock,
+            noted,
+            state: Mutex::default(),
+            voters_offset_ms: AtomicI64::new(0),
+            is_current: AtomicBool::new(false),
+            is_agreed: AtomicBool::new(false),
+            offset_changed: Notify::new(),
+        }
+    }
+
+    /// Starts from the offset that an earlier process noted.
+    pub(crate) fn with_offset(self, noted: ClockOffset) -> ClusterTime {
+        ClusterTime { voters_offset_ms: AtomicI64::new(noted.millis()), ..self }
+    }
+
+    /// Converts the times of clients. Takes no lock.
+    pub(crate) fn voters_offset(&self) -> ClockOffset {
+        ClockOffset::from_millis(self.voters_offset_ms.load(Relaxed))
+    }
+
+    /// Whether [`ClusterTime::voters_offset`] comes from a leader, and not from an earlier run.
+    pub(crate) fn is_current(&self) -> bool {
+        self.is_current.load(Acquire)
+    }
+
+    /// The offset of the voters, if a leader has told it.
+    pub(crate) fn agreed_offset(&self) -> Option<ClockOffset> {
+        self.is_agreed.load(Acquire).then(|| self.voters_offset())
+    }
+
+    /// This node's wall clock, unless it differs from those of the voters.
+    pub(crate) fn wall(&self) -> Timestamp {
+        let own = self.clock.wall();
+        let agreed = self.agreed_offset().map(|offset| offset.to_wall(self.now()));
+        agreed.filter(|agreed| !ClockOffset::between(own, *agreed).is_zero()).unwrap_or(own)
+    }
+
+    /// Takes the offset of a leader, after its stamp. It is `None` from an older version, which converts no times.
+    pub(crate) fn note_offset(&self, offset: Option<ClockOffset>) {
+        let millis = offset.unwrap_or_default().millis();
+        if self.voters_offset_ms.swap(millis, Relaxed) != millis {
+            self.offset_changed.notify_one();
+        }
+        self.is_agreed.store(offset.is_some(), Release);
+        self.is_current.store(true, Release);
     }
 
     /// The boot clock of this machine.
@@ -200,7 +268,8 @@ impl ClusterTime {
         let at_ns = estimate.unwrap_or_else(|| {
             let peers = state.peers.values().filter(fresh).map(|peer| peer.wall);
             let own = nanos(self.clock.wall()) - signed(boot);
-            (signed(boot) + lower_median(peers.chain([own]).collect())).max(nanos(self.noted))
+            let wall = millis(signed(boot) + lower_median(peers.chain([own]).collect()));
+            nanos(self.voters_offset().start(wall, self.noted.max(floor)))
         });
         state.course = Some(Course { at_ns: at_ns.max(nanos(floor)), since: boot, slew_ppm: 0 });
     }
@@ -214,7 +283,8 @@ impl ClusterTime {
         }
     }
 
-    /// Steers the leader's course toward the wall clocks of `voters`. Call this about once a second.
+    /// Steers the leader's course toward the wall clocks of `voters`, and renews the offset to them. Call this about once
+    /// a second.
     pub(crate) fn steer(&self, own: u64, voters: &BTreeSet<u64>) {
         let mut state = self.state.lock();
         // Read the clocks under the lock, so that a later caller never gets an earlier time.
@@ -223,12 +293,22 @@ impl ClusterTime {
         let peers = state.peers.iter().filter(|(node, peer)| {
             **node != own && voters.contains(node) && peer.received_at + REPORT_LIFETIME >= boot
         });
-        let mut walls: Vec<i128> = peers.map(|(_, peer)| peer.wall).collect();
-        if voters.contains(&own) || walls.is_empty() {
-            walls.push(nanos(wall) - signed(boot));
-        }
         let now = course.at(boot);
-        let goal = signed(boot) + lower_median(walls);
+        // A late report makes a wall clock seem behind this course, and a late stamp ahead of the member's estimate.
+        let range = |wall: i128, estimate: Option<i128>| {
+            let low = signed(boot) + wall - now;
+            (low, estimate.map_or(low, |estimate| low.max(wall - estimate)))
+        };
+        let mut offsets: Vec<_> = peers.map(|(_, peer)| range(peer.wall, peer.estimate)).collect();
+        if voters.contains(&own) || offsets.is_empty() {
+            offsets.push(range(nanos(wall) - signed(boot), None));
+        }
+        let gap_to = |millis: i64| gap(i128::from(millis) * 1_000_000, &offsets, voters.len() / 2 + 1);
+        let last = self.voters_offset();
+        let offset = renewed(last, gap_to(last.millis()));
+        self.note_offset(Some(offset));
+        let goal =
+            now + gap_to(if offset.millis().unsigned_abs() > MAX_SLEWED_MS { offset.millis() } else { 0 });
         let ppm = (goal - now) * 1_000_000 / SLEW_HORIZON.as_nanos() as i128;
         let limit = i128::from(MAX_SLEW_PPM);
         let slew_ppm = ppm.clamp(-limit, limit) as i64;
@@ -242,6 +322,24 @@ impl ClusterTime {
         let ahead = i128::from(self.clock.wall().0) - i128::from(now.0);
         i64::try_from(ahead).unwrap_or(if ahead > 0 { i64::MAX } else { i64::MIN })
     }
+}
+
+/// How far the wall clocks of a quorum are all beyond `offset`, on either side; 0 if no quorum is. With a report of each
+/// voter, that is the distance to their median. Each clock is ahead of cluster time by a range. All are in nanoseconds.
+fn gap(offset: i128, ranges: &[(i128, i128)], quorum: usize) -> i128 {
+    let Some(spare) = ranges.len().checked_sub(quorum) else { return 0 };
+    let (mut lows, mut highs): (Vec<_>, Vec<_>) = ranges.iter().copied().unzip();
+    lows.sort_unstable();
+    highs.sort_unstable();
+    offset.max(lows[spare]).min(highs[quorum - 1]) - offset
+}
+
+/// An offset stays as it is within the tolerance of clocks, so that deadlines keep their exact values.
+fn renewed(offset: ClockOffset, gap_ns: i128) -> ClockOffset {
+    let gap_ms = i64::try_from(gap_ns / 1_000_000).unwrap_or(0);
+    let millis = offset.millis().saturating_add(gap_ms);
+    let has_moved = !ClockOffset::from_millis(gap_ms).is_zero();
+    if has_moved || millis.unsigned_abs() <= CLOSED_MS { ClockOffset::from_millis(millis) } else { offset }
 }
 
 fn lower_median(mut offsets: Vec<i128>) -> i128 {
@@ -293,7 +391,7 @@ mod tests {
 
     #[test]
     fn a_stepped_wall_clock_moves_cluster_time_by_the_slew_only() {
-        for wall in [START.0 - HOUR_MS, START.0 + HOUR_MS] {
+        for wall in [START.0 - 5_000, START.0 + 5_000] {
             let (clock, time) = started();
             clock.set_wall(Timestamp(wall));
             for _ in 0..1_000 {
@@ -302,6 +400,44 @@ mod tests {
             }
             let error_ms = time.now().0.abs_diff(START.0 + 1_000_000);
             assert!((1..=500).contains(&error_ms), "1,000 s at 500 ppm are half a second: {error_ms} ms");
+        }
+    }
+
+    /// Goal: a large offset stays exact, and a small one ends.
+    #[test]
+    fn only_a_small_offset_is_slewed_away() {
+        for (step_ms, left_ms) in [(3_600_000, 3_600_000), (-3_600_000, -3_600_000), (3_000, 0), (-1_100, 0)]
+        {
+            let (clock, time) = started();
+            clock.set_wall(Timestamp(START.0.saturating_add_signed(step_ms)));
+            steer(&time);
+            assert_eq!(time.voters_offset().millis(), step_ms);
+            for _ in 0..10_000 {
+                steer(&time);
+                clock.advance(Duration::from_secs(1));
+            }
+            assert_eq!(time.voters_offset().millis(), left_ms);
+            assert!(time.offset_ms().abs_diff(left_ms) <= 1, "{} ms", time.offset_ms());
+        }
+    }
+
+    /// Goal: neither one wrong clock nor late reports move the offset, also while a voter is silent.
+    #[test]
+    fn only_a_majority_moves_the_offset() {
+        let (now, early, late) = (START.0, START.0 - HOUR_MS, START.0 + HOUR_MS);
+        for (reports, expected_ms) in [
+            (vec![said(Some(now), early)], 0),
+            (vec![said(Some(now), late)], 0),
+            (vec![said(Some(now), early), said(Some(now), now)], 0),
+            (vec![said(Some(now - 3_000), now - 3_000); 2], 0),
+            (vec![said(Some(now - 3_000), now); 2], 0),
+            (vec![said(Some(now), late), said(Some(now), late + 5_000)], 3_600_000),
+            (vec![said(Some(now), early); 2], -3_600_000),
+        ] {
+            let (_, time) = started();
+            (2..).zip(&reports).for_each(|(node, clocks)| time.note_clocks(node, *clocks));
+            time.steer(OWN, &BTreeSet::from([OWN, 2, 3]));
+            assert_eq!(time.voters_offset().millis(), expected_ms, "{reports:?}");
         }
     }
 

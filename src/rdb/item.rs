@@ -1,11 +1,14 @@
 //! The output of the decoder.
 
+use std::borrow::Cow;
 use std::io;
 
 use bytes::Bytes;
 
 use crate::model::limits::MAX_DEADLINE_MS;
-use crate::model::{ClockOffset, Edit, Elements, Kind, Timestamp, encode_element, shift_deadlines};
+use crate::model::{
+    ClockOffset, Edit, Elements, Kind, Timestamp, encode_element, shift_deadlines, shift_stream_times,
+};
 use crate::store::{Collection, Entry, Value};
 
 /// A piece has about this many bytes, or one element.
@@ -55,14 +58,11 @@ pub(crate) enum Item<'a> {
 pub(crate) type Visit<'a> = dyn FnMut(Item<'_>) -> Result<(), Error> + 'a;
 
 impl Item<'_> {
-    /// Passes the item to `visit`, with its deadlines in cluster time.
+    /// Passes the item to `visit`, with its times in cluster time.
     pub(crate) fn in_cluster_time<T>(self, offset: ClockOffset, visit: impl FnOnce(Item<'_>) -> T) -> T {
         let head =
             |head: &Head| Head { deadline: head.deadline.map(|at| offset.to_cluster(at)), ..head.clone() };
-        let piece = |piece: Piece| Piece {
-            deadlines: shift_deadlines(&piece.deadlines, |at| offset.to_cluster(at).0),
-            ..piece
-        };
+        let piece = |piece: Piece| piece.in_cluster_time(offset);
         match self {
             _ if offset.is_zero() => visit(self),
             Item::String(old, string) => visit(Item::String(&head(old), string)),
@@ -75,6 +75,17 @@ impl Item<'_> {
 }
 
 impl Piece {
+    fn in_cluster_time(self, offset: ClockOffset) -> Piece {
+        let shift = |at| offset.to_cluster(at);
+        if self.kind != Kind::Stream {
+            return Piece { deadlines: shift_deadlines(&self.deadlines, |at| shift(at).0), ..self };
+        }
+        let shifted = |(name, value)| {
+            (name, shift_stream_times(name, value, shift).map_or(Cow::Borrowed(value), Cow::Owned))
+        };
+        Piece { elements: Elements::from_pairs(self.elements.iter().map(shifted)), ..self }
+    }
+
     pub(crate) fn add_to(self, collection: &mut Collection) {
         collection.append(self.elements);
         if !self.deadlines.is_empty() {

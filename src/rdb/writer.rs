@@ -53,7 +53,7 @@ impl<'a, E> Writer<'a, E> {
     /// Adds a key.
     pub(crate) fn entry(&mut self, database: Database, key: &[u8], entry: &Entry) -> Result<(), E> {
         let offset = self.offset;
-        let shifted = (!offset.is_zero()).then(|| entry.clone().shifted(|deadline| offset.to_wall(deadline)));
+        let shifted = (!offset.is_zero()).then(|| entry.clone().shifted(offset));
         let entry = shifted.as_ref().unwrap_or(entry);
         let out = &mut self.out;
         if self.database.replace(database) != Some(database) {

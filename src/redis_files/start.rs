@@ -190,7 +190,7 @@ impl Start {
     fn read_store(&self, node: &mut StoppedNode) -> Result<Option<ReadStore>, OpenError> {
         let Some(store) = node.read_store(self.role != Role::Single)? else { return Ok(None) };
         let wall = SystemClock.wall();
-        let offset = ClockOffset::of_start(wall, store.now().max(node.noted_time()?));
+        let offset = node.clock_offset(wall, store.now())?;
         // The log dates its last entry, and cluster time only measures back from there. A copy or a failed start can make the
         // file younger, so cluster time is an upper bound too, unless a wrong clock has left it in the future.
         let logged_at = node.last_segment().and_then(|path| self.folder.disk.modified_ms(path));

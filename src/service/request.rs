@@ -132,7 +132,7 @@ pub struct Entry {
 /// The removal of a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Removal {
-    /// Why, and when by cluster time.
+    /// Why, and when by the wall clock.
     pub gone: Gone,
     /// Milliseconds since then.
     pub ago_ms: u64,

@@ -9,6 +9,7 @@ mod harness;
 mod bucket;
 mod calm;
 mod client_ids;
+mod clocks;
 mod diagnostics;
 mod engine;
 mod failover;

@@ -70,7 +70,8 @@ pub(crate) fn export(export: &Export) -> Result<Exit, Failure> {
 
 fn clock_offset(server: &Server) -> Result<ClockOffset, Failure> {
     let stats = document(server, "GET", "/v1/stats", None)?;
-    Ok(ClockOffset::from_millis(stats["raft"]["clock_offset_ms"].as_i64().unwrap_or(0)))
+    let millis = |field: &str| stats["raft"][field].as_i64();
+    Ok(ClockOffset::from_millis(millis("voters_clock_offset_ms").or(millis("clock_offset_ms")).unwrap_or(0)))
 }
 
 /// The snapshot of one node lacks the keys of other shards.

@@ -18,7 +18,7 @@ use crate::cli::terminal::input;
 use crate::cli::terminal::output::{self, Table};
 use crate::cli::terminal::progress::Progress;
 use crate::import::undo::{Conflict, Fate, Options, Space, Tally, Undo, Verdict};
-use crate::model::Database;
+use crate::model::{ClockOffset, Database};
 use crate::raft::{Moment, Past, PastError};
 use crate::text::{UndoCommand, shell_quoted};
 
@@ -91,8 +91,10 @@ fn bring_back(
             .map_err(explain)?;
     }
 
+    let offset = past.clock_offset;
     drop(past);
-    let options = options(arguments, space, flushes.into_iter().flat_map(|flush| flush.databases).collect());
+    let options =
+        options(arguments, space, flushes.into_iter().flat_map(|flush| flush.databases).collect(), offset);
     let mut undo = Undo::new(rebuilt.store(), options)?;
     let mut tally = undo.preview(&mut meter("compare"))?;
     if tally.0.is_empty() {
@@ -105,7 +107,11 @@ fn bring_back(
     output::table(&[
         (
             "keys then".to_owned(),
-            format!("{}, at {}", totals(&store.len().into(), &store.bytes().into()), rfc3339(store.now())),
+            format!(
+                "{}, at {}",
+                totals(&store.len().into(), &store.bytes().into()),
+                rfc3339(offset.to_wall(store.now()))
+            ),
         ),
         ("keys now".to_owned(), totals(&live["keys"], &live["bytes"])),
         ("limit".to_owned(), shown(&live["max_bytes"], Unit::BytesLimit)),
@@ -141,7 +147,12 @@ fn space(live: &Value, evictable: &Value) -> Space {
     }
 }
 
-fn options(arguments: &Arguments, space: Space, flushed: BTreeSet<Database>) -> Options {
+fn options(
+    arguments: &Arguments,
+    space: Space,
+    flushed: BTreeSet<Database>,
+    clock_offset: ClockOffset,
+) -> Options {
     let database =
         |number: Option<u8>| number.map(|number| Database::new(number).expect("the parser has checked it"));
     Options {
@@ -159,6 +170,7 @@ fn options(arguments: &Arguments, space: Space, flushed: BTreeSet<Database>) -> 
         evicts: arguments.evict,
         space,
         flushed,
+        clock_offset,
     }
 }
 

@@ -136,9 +136,9 @@ fn info(
     Ok(())
 }
 
-/// TIME inside a script: the cluster time of its round, from which its TTLs count.
+/// TIME inside a script: the time of its round, from which its TTLs count.
 fn time(_: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
-    write_time(view.now(), output);
+    write_time(view.wall_time(), output);
     Ok(())
 }
 

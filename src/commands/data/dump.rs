@@ -4,7 +4,7 @@ use super::stream::check_piece;
 use crate::commands::protocol::{Failure, Output, Request};
 use crate::commands::spec::{Family, row};
 use crate::model::limits::{MAX_DEADLINE_MS, MAX_RESULT_BYTES};
-use crate::model::{Edit, Elements, Expiry, Key, Kind, Level, Timestamp};
+use crate::model::{ClockOffset, Edit, Elements, Expiry, Key, Kind, Level, Timestamp};
 use crate::rdb::payload::{self, Invalid};
 use crate::store::{Collection, Entry, Fault, Stream, Value, View};
 
@@ -29,7 +29,7 @@ fn dump(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Resu
     let entry = view.get(&request.key(1)?)?;
     let (bytes, value) = (entry.map_or(0, Entry::size), entry.map(|entry| live(entry.value.clone(), now)));
     view.reserve(bytes)?;
-    output.bulk_or_null(value.as_ref().map(payload::encode));
+    output.bulk_or_null(value.map(|value| payload::encode(&value.shifted(view.clock_offset))));
     Ok(())
 }
 
@@ -40,9 +40,10 @@ fn restore(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> R
     }
     let ttl =
         u64::try_from(request.integer(2)?).map_err(|_| Failure::of("ERR Invalid TTL value, must be >= 0"))?;
-    let start = if options.is_absolute { 0 } else { now.0 };
-    let deadline = (ttl > 0).then(|| Timestamp((start + ttl).min(MAX_DEADLINE_MS)));
-    let mut value = decode(request.word(3), view)?;
+    let offset = view.clock_offset;
+    let start = if options.is_absolute { 0 } else { view.wall_time().0 };
+    let deadline = (ttl > 0).then(|| offset.to_cluster(Timestamp((start + ttl).min(MAX_DEADLINE_MS))));
+    let mut value = decode(request.word(3), offset, view)?;
     if deadline.is_some_and(|deadline| deadline <= now) {
         view.delete(&key)?;
     } else {
@@ -53,7 +54,8 @@ fn restore(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> R
     Ok(())
 }
 
-pub(super) fn decode(payload: &[u8], view: &mut View<'_>) -> Result<Value, Failure> {
+/// The clock of the payload is ahead of cluster time by `offset`.
+pub(super) fn decode(payload: &[u8], offset: ClockOffset, view: &mut View<'_>) -> Result<Value, Failure> {
     let decoded = payload::decode_within(payload, &mut |bytes| view.reserve(bytes).is_ok());
     view.check()?;
     let value = decoded.map_err(|invalid| match invalid {
@@ -61,7 +63,7 @@ pub(super) fn decode(payload: &[u8], view: &mut View<'_>) -> Result<Value, Failu
         Invalid::TooLarge => Fault::TooLarge(MAX_RESULT_BYTES).into(),
         Invalid::Type | Invalid::Format => Failure::of("ERR Bad data format"),
     })?;
-    Ok(live(value, view.now()))
+    Ok(live(value.shifted(offset.reversed()), view.now()))
 }
 
 /// Checks a stream, or a piece of the stream at `base`, and adds the elements that it lacks.

@@ -173,11 +173,12 @@ fn set_if(
 ) -> Result<(), Failure> {
     let (millis, conditions) = wish(request, unit, name)?;
     let key = request.key(1)?;
-    let now_ms = if unit.is_absolute { 0 } else { view.now().0 as i64 };
-    let present = view.peek(&key)?.map(|held| held.deadline);
+    let offset = view.clock_offset;
+    let now_ms = if unit.is_absolute { 0 } else { view.wall_time().0 as i64 };
+    let present = view.peek(&key)?.map(|held| held.deadline.map(|deadline| offset.to_wall(deadline)));
     let holds = present.is_some_and(|present| conditions.hold(present, millis.saturating_add(now_ms)));
     if holds {
-        view.expire(&key, unit.of_millis(millis))?;
+        view.expire(&key, offset.expiry_to_cluster(unit.of_millis(millis)))?;
     }
     output.integer(i64::from(holds));
     Ok(())

@@ -17,7 +17,7 @@ use crate::model::{
 };
 use crate::store::{Fault, View};
 
-/// Queries and commands of the store.
+/// Queries and commands of the store. Their times, and those of their results, are by the wall clock.
 #[derive(Debug)]
 pub(crate) struct Plan {
     /// The queries.
@@ -58,7 +58,8 @@ impl Plan {
     }
 
     /// Runs the plan on a view.
-    pub(crate) fn run(self, view: &mut View<'_>) -> Result<Results, Fault> {
+    pub(crate) fn run(mut self, view: &mut View<'_>) -> Result<Results, Fault> {
+        view.clock_offset.commands_to_cluster(&mut self.commands);
         let mut answers = Vec::with_capacity(self.queries.len());
         let mut outcomes = Vec::with_capacity(self.commands.len());
         let mut queries = positioned(self.queries, self.before).peekable();
@@ -71,7 +72,9 @@ impl Plan {
         for (_, query) in queries {
             answers.push(view.answer(&query)?);
         }
-        Ok(Results::new(answers, outcomes, view.now()))
+        let mut now = view.now();
+        view.clock_offset.results_to_wall(&mut answers, &mut outcomes, &mut now);
+        Ok(Results::new(answers, outcomes, now))
     }
 
     /// Adds a query.
@@ -98,7 +101,7 @@ pub(crate) fn positioned(queries: Vec<Query>, before: Vec<usize>) -> impl Iterat
 pub(crate) struct Results {
     answers: vec::IntoIter<Answer>,
     outcomes: vec::IntoIter<Outcome>,
-    /// Cluster time at which the deadlines are read.
+    /// The time at which the deadlines are read.
     pub(crate) now: Timestamp,
     /// The limits of the store, if it has rejected a command.
     pub(crate) exceeded: Option<StoreLimits>,

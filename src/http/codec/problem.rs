@@ -97,7 +97,7 @@ pub(crate) struct Problem {
 pub(super) struct GoneBody {
     /// `deleted`, `expired`, `evicted` or `cleared`.
     reason: String,
-    /// Cluster time of the removal, in Unix milliseconds.
+    /// Time of the removal, in Unix milliseconds.
     at: u64,
     /// Milliseconds since the removal.
     ago_ms: u64,

@@ -60,7 +60,7 @@ struct SetStep {
     /// TTL in milliseconds.
     #[oai(validator(minimum(value = "1"), maximum(value = "9007199254740991")))]
     ttl_ms: Option<u64>,
-    /// Expiration time in Unix milliseconds, by cluster time.
+    /// Expiration time in Unix milliseconds.
     #[oai(validator(minimum(value = "0"), maximum(value = "9007199254740991")))]
     expires_at: Option<u64>,
     /// Keeps the key's current TTL.
@@ -119,7 +119,7 @@ struct ExpireStep {
     /// TTL in milliseconds.
     #[oai(validator(minimum(value = "1"), maximum(value = "9007199254740991")))]
     ttl_ms: Option<u64>,
-    /// Expiration time in Unix milliseconds, by cluster time. A time in the past removes the key.
+    /// Expiration time in Unix milliseconds. A time in the past removes the key.
     #[oai(validator(minimum(value = "0"), maximum(value = "9007199254740991")))]
     expires_at: Option<u64>,
 }
@@ -288,7 +288,7 @@ pub(super) struct StepResult {
     number: Option<i64>,
     /// For `get` and `expire`: the remaining TTL in milliseconds. Omitted if the key has no TTL.
     ttl_ms: Option<u64>,
-    /// For `expire`: the expiration time in Unix milliseconds, by cluster time.
+    /// For `expire`: the expiration time in Unix milliseconds.
     expires_at: Option<u64>,
 }
 

@@ -75,7 +75,7 @@ pub(crate) struct CredentialBody {
     role: String,
     /// Key prefixes that the credential is restricted to. Empty means no restriction beyond the user's.
     grants: Vec<GrantBody>,
-    /// Creation time in Unix milliseconds, by cluster time.
+    /// Creation time in Unix milliseconds.
     created_at: u64,
     /// Time of the last recorded use. Token use is recorded once a day.
     used_at: u64,

@@ -13,7 +13,7 @@ pub(crate) struct DeadlineBody {
     /// TTL in milliseconds.
     #[oai(validator(minimum(value = "1"), maximum(value = "9007199254740991")))]
     ttl_ms: Option<u64>,
-    /// Expiration time in Unix milliseconds, by cluster time. A time in the past removes the key.
+    /// Expiration time in Unix milliseconds. A time in the past removes the key.
     #[oai(validator(minimum(value = "0"), maximum(value = "9007199254740991")))]
     expires_at: Option<u64>,
 }

@@ -53,7 +53,7 @@ pub(super) struct EventBody {
     /// Base64-encoded value of a `put`, if requested and not valid UTF-8.
     #[oai(skip_serializing_if_is_none)]
     value_base64: Option<Base64<Vec<u8>>>,
-    /// Set for a `put` of a key with a TTL: expiration time in Unix milliseconds, by cluster time.
+    /// Set for a `put` of a key with a TTL: expiration time in Unix milliseconds.
     #[oai(skip_serializing_if_is_none)]
     expires_at: Option<u64>,
     /// True if the next event belongs to the same transaction. Omitted otherwise.

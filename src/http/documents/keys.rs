@@ -242,7 +242,7 @@ impl ApiResponse for Removed {
 pub(crate) struct CountdownBody {
     /// Remaining TTL in milliseconds, or null if the key has no TTL.
     ttl_ms: Option<u64>,
-    /// Expiration time in Unix milliseconds, by cluster time, or null if the key has no TTL.
+    /// Expiration time in Unix milliseconds, or null if the key has no TTL.
     expires_at: Option<u64>,
     /// Current version of the key. The ETag starts with it. Changing the TTL assigns a new version.
     version: u64,

@@ -124,7 +124,7 @@ struct Wal {
 struct Undo {
     /// Index of its last log entry; 0 if the node has the whole log.
     oldest_index: u64,
-    /// Its cluster time in Unix milliseconds; 0 if the node has the whole log.
+    /// Its time in Unix milliseconds; 0 if the node has the whole log.
     oldest_at: u64,
 }
 
@@ -149,6 +149,9 @@ struct Raft {
     level: u16,
     /// Wall clock of this node minus cluster time, in milliseconds. Positive if the wall clock is ahead.
     clock_offset_ms: i64,
+    /// Wall clock of a majority of the voters minus cluster time, in milliseconds; 0 if they are within a second. All absolute
+    /// times are converted by it. Null until a leader has sent it.
+    voters_clock_offset_ms: Option<i64>,
     /// True if the node is ready to serve requests.
     ready: bool,
 }
@@ -248,6 +251,7 @@ impl From<service::Status> for Raft {
             purged_index: status.purged_index,
             level: status.level.0,
             clock_offset_ms: status.clock_offset_ms,
+            voters_clock_offset_ms: status.voters_clock_offset_ms,
             ready: status.ready,
         }
     }

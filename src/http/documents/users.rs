@@ -26,7 +26,7 @@ pub(crate) struct UserBody {
     grants: Vec<GrantBody>,
     /// True if the user can log in with a password. Otherwise it can only use tokens.
     has_password: bool,
-    /// Creation time in Unix milliseconds, by cluster time.
+    /// Creation time in Unix milliseconds.
     created_at: u64,
 }
 

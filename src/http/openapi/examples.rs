@@ -210,6 +210,7 @@ fn stats() -> Value {
             "purged_index": 750_000,
             "level": 1,
             "clock_offset_ms": 0,
+            "voters_clock_offset_ms": 0,
             "ready": true,
         },
     })

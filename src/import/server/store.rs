@@ -69,6 +69,8 @@ pub(crate) struct Store {
     has_field_ttls: bool,
     /// The deadlines that are read here follow the wall clock. Those that are written need [`Store::deadline_ms`].
     pub(crate) offset: ClockOffset,
+    /// The offset by which the server's commands convert times themselves. Its backups have the unconverted ones.
+    pub(crate) voters_offset: ClockOffset,
     /// Whether the writes of this connection may evict keys.
     may_evict: bool,
     /// The selected database.
@@ -85,16 +87,17 @@ impl Store {
         };
         let has_deadlines = has("PEXPIRETIME")?;
         let has_field_ttls = has("HPEXPIRETIME")?;
-        // Only Kvorum has this field, and a user may lack the right to read it.
+        // Only Kvorum has these fields, and a user may lack the right to read them.
         let info =
             link.pipeline(&[cmd("INFO").arg("server").take()])?.remove(0).map(text).unwrap_or_default();
-        let offset =
-            ClockOffset::from_millis(Info::parse(&info).text("clock_offset_ms").parse().unwrap_or(0));
+        let info = Info::parse(&info);
+        let offset = |field| ClockOffset::from_millis(info.text(field).parse().unwrap_or(0));
         Ok(Store {
             link,
             has_deadlines,
             has_field_ttls,
-            offset: offset.rounded(),
+            offset: offset("clock_offset_ms").rounded(),
+            voters_offset: offset("voters_clock_offset_ms"),
             may_evict: true,
             database: 0,
         })

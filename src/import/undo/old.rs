@@ -13,7 +13,9 @@ use crate::import::error::Error;
 use crate::import::server::order::Turn;
 use crate::import::server::store::now_ms;
 use crate::import::server::write;
-use crate::model::{Class, Database, Elements, EvictionRules, Key, Kind, Slot, StreamId, Timestamp, Victims};
+use crate::model::{
+    Class, ClockOffset, Database, Elements, EvictionRules, Key, Kind, Slot, StreamId, Timestamp, Victims,
+};
 use crate::rdb::{Piece, payload};
 use crate::store::{Entry, Store, Stream, value_hash};
 
@@ -37,6 +39,8 @@ pub(crate) struct Options {
     pub(crate) space: Space,
     /// The databases that were flushed after the moment.
     pub(crate) flushed: BTreeSet<Database>,
+    /// UNDO takes cluster time, as the earlier store has it. All other commands take the time of the wall clock.
+    pub(crate) clock_offset: ClockOffset,
 }
 
 pub(super) struct Old<'a> {
@@ -157,9 +161,8 @@ impl Old<'_> {
         let of_kind = |kind| entry.collection().filter(|collection| collection.kind() == kind);
         let list = of_kind(Kind::List).filter(|_| !self.options.flushed.contains(&key.database()));
         let ends = list.into_iter().flat_map(|list| [list.at(0), list.at(list.len() - 1)]).flatten();
-        let lasting = entry
-            .collection()
-            .map(|all| all.len() - all.count_expired(Timestamp(now_ms() + FIELD_HORIZON_MS)));
+        let horizon = self.options.clock_offset.to_cluster(Timestamp(now_ms() + FIELD_HORIZON_MS));
+        let lasting = entry.collection().map(|all| all.len() - all.count_expired(horizon));
         let offer = Offer {
             conflict: self.options.conflict,
             kind: entry.kind(),

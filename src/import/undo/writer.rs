@@ -158,8 +158,9 @@ impl Writer<'_> {
     /// Returns `OK`, or the reply to the piece that has failed.
     fn copy_collection(&mut self, candidate: &Candidate, id: CopyId) -> Result<Value, Error> {
         let mut reply = Ok(Value::Okay);
+        let entry = candidate.entry.clone().shifted(self.old.options.clock_offset);
         // The reply tells why it has stopped.
-        _ = rdb::visit_entry(&Head::default(), &candidate.entry, &mut |item| {
+        _ = rdb::visit_entry(&Head::default(), &entry, &mut |item| {
             if let Item::Piece(_, piece) | Item::Last(_, piece) = item {
                 let payload = payload::encode_piece(&piece);
                 let command = self.restore(candidate, id, &payload).arg("APPEND").take();
@@ -175,7 +176,7 @@ impl Writer<'_> {
     fn copy_string(&mut self, candidate: &Candidate, id: CopyId, string: &[u8]) -> Result<Value, Error> {
         let name = self.name(candidate, id);
         let mut expire =
-            candidate.entry.deadline.map(|deadline| cmd("PEXPIREAT").arg(&name).arg(deadline.0).take());
+            self.deadline_ms(candidate).map(|deadline| cmd("PEXPIREAT").arg(&name).arg(deadline).take());
         for piece in write::pieces(&name, string) {
             match self.send(candidate.mode, &[Write::of(candidate, piece)])?.remove(0) {
                 Value::Int(length) if length == string.len() as i64 => {}
@@ -216,8 +217,12 @@ impl Writer<'_> {
     }
 
     fn restore(&self, candidate: &Candidate, id: CopyId, payload: &[u8]) -> Cmd {
-        let deadline = candidate.entry.deadline.map_or(0, |deadline| deadline.0);
+        let deadline = self.deadline_ms(candidate).unwrap_or(0);
         cmd("RESTORE").arg(self.name(candidate, id)).arg(deadline).arg(payload).arg("ABSTTL").take()
+    }
+
+    fn deadline_ms(&self, candidate: &Candidate) -> Option<u64> {
+        candidate.entry.deadline.map(|deadline| self.old.options.clock_offset.to_wall(deadline).0)
     }
 
     fn name(&self, candidate: &Candidate, id: CopyId) -> Vec<u8> {

@@ -23,6 +23,10 @@
 use super::id::StreamId;
 use crate::model::Timestamp;
 
+/// The first bytes of the names of the elements that have times.
+const CONSUMERS: u8 = 2;
+const PENDING: u8 = 3;
+
 /// The common start of the names of some elements.
 #[derive(Clone)]
 pub(crate) struct Section(Vec<u8>);
@@ -71,11 +75,11 @@ impl Section {
     }
 
     pub(crate) fn consumers(group: &[u8]) -> Section {
-        Section::new(2, &[group])
+        Section::new(CONSUMERS, &[group])
     }
 
     pub(crate) fn pending(group: &[u8]) -> Section {
-        Section::new(3, &[group])
+        Section::new(PENDING, &[group])
     }
 
     /// The index of the pending entries of all consumers of a group.
@@ -186,6 +190,25 @@ impl Delivery {
     pub(crate) fn decode(mut bytes: &[u8]) -> (Delivery, &[u8]) {
         let delivery = Delivery { at: time(&mut bytes), count: number(&mut bytes) };
         (delivery, bytes)
+    }
+}
+
+/// The value of an element for another clock. `None` if the element has no times.
+pub(crate) fn shift_stream_times(
+    name: &[u8],
+    value: &[u8],
+    shift: impl Fn(Timestamp) -> Timestamp,
+) -> Option<Vec<u8>> {
+    match *name.first()? {
+        CONSUMERS => {
+            let Consumer { seen_at, active_at } = Consumer::decode(value);
+            Some(Consumer { seen_at: shift(seen_at), active_at: active_at.map(shift) }.encode())
+        }
+        PENDING => {
+            let (Delivery { at, count }, consumer) = Delivery::decode(value);
+            Some(Delivery { at: shift(at), count }.encode(consumer))
+        }
+        _ => None,
     }
 }
 

@@ -4,4 +4,4 @@ mod id;
 mod layout;
 
 pub(crate) use id::StreamId;
-pub(crate) use layout::{Consumer, Delivery, Group, Section, StreamHeader};
+pub(crate) use layout::{Consumer, Delivery, Group, Section, StreamHeader, shift_stream_times};

@@ -22,4 +22,4 @@ pub(crate) use recovery::{Claimed, Recovered, Recovery, check_identity, claim, r
 pub(crate) use restore::{Beginning, Created, find_backup, original_cluster, restore_shard};
 pub use restore::{Restored, restore};
 pub(crate) use stopped::{Seed, StoppedNode, is_first_start};
-pub(crate) use time_note::{TimeNote, noted};
+pub(crate) use time_note::{TimeNote, noted, noted_offset};

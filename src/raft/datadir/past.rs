@@ -11,12 +11,13 @@ use bytes::Bytes;
 use openraft::EntryPayload;
 
 use super::replay::{LOG_READ_BYTES, Replay, Staged};
+use super::time_note::noted_offset;
 use crate::allocator;
 use crate::clock::Stopwatch;
 use crate::directory::Directory;
 use crate::disk::Disk;
 use crate::model::codec::{self, DecodeError};
-use crate::model::{Command, Database, Mutation, Timestamp};
+use crate::model::{ClockOffset, Command, Database, Mutation, Timestamp};
 use crate::raft::OpenError;
 use crate::raft::log::GroupLog;
 use crate::raft::types::GROUP;
@@ -37,7 +38,7 @@ const COMMIT_CHECK_INTERVAL: Duration = Duration::from_millis(200);
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Moment {
-    /// After all entries up to this cluster time.
+    /// After all entries up to this time. [`Past`] takes and returns times by the wall clock.
     At(Timestamp),
     /// Before the entry with this index.
     BeforeIndex(u64),
@@ -66,6 +67,8 @@ pub(crate) struct Past {
     identity: Identity,
     log: Frozen,
     folder: Folder,
+    /// The last offset of the voters' wall clocks that the node has noted.
+    pub(crate) clock_offset: ClockOffset,
 }
 
 /// An earlier state.
@@ -103,7 +106,8 @@ impl Past {
         let identity = identity.ok_or_else(|| directory.foreign("it contains no node"))?;
         let log = open_log(disk.as_ref(), &directory.wal(), &identity, moment)?;
         let folder = Folder::for_reading(Arc::clone(&disk), &directory.snapshots());
-        Ok(Past { disk, directory, identity, log, folder })
+        let clock_offset = noted_offset(&directory, identity.cluster);
+        Ok(Past { disk, directory, identity, log, folder, clock_offset })
     }
 
     /// The flushes from the entry `first` on. It does not check that they have taken effect.
@@ -111,7 +115,10 @@ impl Past {
         let state = self.log.state(GROUP.0);
         let first = first.max(state.purged.map_or(0, |id| id.index + 1));
         let end = state.last.map_or(0, |id| id.index + 1);
-        find_flushes(|range| self.log.read(GROUP.0, range, LOG_READ_BYTES), &self.directory.wal(), first..end)
+        let read = |range| self.log.read(GROUP.0, range, LOG_READ_BYTES);
+        let mut flushes = find_flushes(read, &self.directory.wal(), first..end)?;
+        flushes.iter_mut().for_each(|flush| flush.at = self.clock_offset.to_wall(flush.at));
+        Ok(flushes)
     }
 
     /// The flushes after a moment. It does not check that they have taken effect.
@@ -181,18 +188,26 @@ impl Past {
         let mut replay = self.load(self.start(moment)?, spare_bytes)?;
         let wanted = match moment {
             Moment::At(time) => {
-                replay.until = Some(time);
+                replay.until = Some(self.clock_offset.to_cluster(time));
                 self.log.state(GROUP.0).last.map_or(0, |id| id.index + 1)
             }
             Moment::BeforeIndex(index) => index,
         };
         let has_later_entry = self.advance(&mut replay, wanted, spare_bytes, progress)?;
-        let log_end = (replay.until.is_some() && !has_later_entry).then(|| replay.now());
+        let log_end =
+            (replay.until.is_some() && !has_later_entry).then(|| self.clock_offset.to_wall(replay.now()));
         Ok(Rebuilt { replay, log_end })
     }
 
     fn start(&self, moment: Moment) -> Result<Option<Found>, PastError> {
-        choose_start(&self.folder, self.log.state(GROUP.0).purged.map(|id| id.index), moment)
+        let offset = self.clock_offset;
+        let moment = if let Moment::At(time) = moment { Moment::At(offset.to_cluster(time)) } else { moment };
+        match choose_start(&self.folder, self.log.state(GROUP.0).purged.map(|id| id.index), moment) {
+            Err(PastError::TooEarly(Some((index, at)))) => {
+                Err(PastError::TooEarly(Some((index, offset.to_wall(at)))))
+            }
+            chosen => chosen,
+        }
     }
 
     fn load(&self, start: Option<Found>, spare_bytes: &dyn Fn() -> u64) -> Result<Replay, PastError> {

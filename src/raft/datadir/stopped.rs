@@ -12,12 +12,12 @@ use std::path::Path;
 use std::sync::Arc;
 
 use super::replay::Replay;
-use super::time_note::noted;
+use super::time_note::{noted, noted_offset};
 use crate::directory::KEPT_IN_PLACE;
 use crate::directory::{Directory, REDIS_RECORD};
 use crate::disk::{Disk, Lock};
 use crate::member::hex;
-use crate::model::{Timestamp, Version};
+use crate::model::{ClockOffset, Timestamp, Version};
 use crate::raft::{Lifetimes, Motive, OpenError, Restore};
 use crate::snapshot::{DataVersion, Folder};
 use crate::store::Store;
@@ -109,9 +109,10 @@ impl StoppedNode {
         self.replay.last_segment.as_deref()
     }
 
-    /// The cluster time that the node has noted beside its log.
-    pub(crate) fn noted_time(&self) -> Result<Timestamp, OpenError> {
-        Ok(noted(&self.directory, self.cluster()?))
+    /// The offset with which the node will start at this time of the wall clock. Its store has `reached` a cluster time.
+    pub(crate) fn clock_offset(&self, wall: Timestamp, reached: Timestamp) -> Result<ClockOffset, OpenError> {
+        let (directory, cluster) = (&self.directory, self.cluster()?);
+        Ok(noted_offset(directory, cluster).after_start(wall, reached.max(noted(directory, cluster))))
     }
 
     /// Makes the node start with `store`, which comes from [`StoppedNode::read_store`].

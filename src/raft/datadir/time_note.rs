@@ -6,7 +6,8 @@
 //! [`NOTE_INTERVAL`] while no client writes.
 //!
 //! ```text
-//! data/time.json   {format, cluster, at_ms, sum}     sum: crc32c of cluster and at_ms
+//! data/time.json    {format, cluster, at_ms, sum}         sum: crc32c of cluster and at_ms
+//! data/clock.json   {format, cluster, offset_ms, sum}     sum: likewise
 //! ```
 //!
 //! Only a leader without any estimate of cluster time uses the note, and only as a lower bound. Cluster time
@@ -16,23 +17,37 @@
 //! The note is written only while a key has a deadline, because nothing else depends on time. A store with
 //! frequent writes needs no note, since the log has their time. So an idle store with deadlines syncs one
 //! small file every ten seconds, and any other idle store writes nothing.
+//!
+//! The second note exists once the wall clocks of the voters have been set, and has their offset to cluster time. Without
+//! it, a cold start would step cluster time by that offset, and expire keys early.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tokio::time::MissedTickBehavior;
 
 use crate::boxed::spawn_blocking;
 use crate::directory::{Directory, FORMAT, TIME};
 use crate::member::hex;
-use crate::model::Timestamp;
+use crate::model::{ClockOffset, Timestamp};
 use crate::raft::apply::Replica;
 use crate::raft::time::ClusterTime;
 
 /// How far time moves on between two notes.
 const NOTE_INTERVAL: Duration = Duration::from_secs(10);
+
+const CLOCK: &str = "clock.json";
+
+#[derive(Serialize, Deserialize)]
+struct ClockFile {
+    format: u32,
+    cluster: String,
+    offset_ms: i64,
+    sum: u32,
+}
 
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -59,6 +74,7 @@ pub(crate) struct TimeNote {
 #[derive(Default)]
 struct State {
     noted: Timestamp,
+    offset: ClockOffset,
     /// Whether the last write failed.
     failed: bool,
 }
@@ -70,7 +86,8 @@ impl TimeNote {
         time: Arc<ClusterTime>,
         replica: Arc<Replica>,
     ) -> TimeNote {
-        TimeNote { directory, cluster, time, replica, state: Mutex::default() }
+        let state = Mutex::new(State { offset: time.voters_offset(), ..State::default() });
+        TimeNote { directory, cluster, time, replica, state }
     }
 
     /// Notes the time periodically until the node stops.
@@ -82,6 +99,7 @@ impl TimeNote {
             tokio::select! {
                 () = &mut stopped => return,
                 _ = ticks.tick() => {}
+                () = self.time.offset_changed.notified() => {}
             }
             let note = Arc::clone(&self);
             // `write` logs its errors.
@@ -90,10 +108,18 @@ impl TimeNote {
     }
 
     /// Notes the time if a key has a deadline and the time is at least `step` later than the last note and
-    /// the last entry. Waits for the disk.
+    /// the last entry. Notes a new offset too. Waits for the disk.
     pub(crate) fn write(&self, step: Duration) {
         let Some(now) = self.time.estimate() else { return };
         let mut state = self.state.lock();
+        let offset = self.time.voters_offset();
+        if offset != state.offset {
+            let (cluster, offset_ms) = (hex(self.cluster), offset.millis());
+            let file = ClockFile { format: FORMAT, sum: sum(&cluster, offset_ms as u64), cluster, offset_ms };
+            if self.save(&mut state, CLOCK, &file) {
+                state.offset = offset;
+            }
+        }
         let known = state.noted.max(self.replica.now());
         let has_moved = now > known && u128::from(now.millis_since(known)) >= step.as_millis();
         if !has_moved || self.replica.read().next_deadline().is_none() {
@@ -101,33 +127,55 @@ impl TimeNote {
         }
         let cluster = hex(self.cluster);
         let file = TimeFile { format: FORMAT, sum: sum(&cluster, now.0), cluster, at_ms: now.0 };
-        let written = self.directory.try_write(TIME, &file);
-        let had_failed = std::mem::replace(&mut state.failed, written.is_err());
-        match written {
-            Ok(()) => state.noted = now,
-            Err(error) if !had_failed => {
-                tracing::warn!(%error, "cannot write the cluster time file (time.json)")
-            }
-            Err(_) => {}
+        if self.save(&mut state, TIME, &file) {
+            state.noted = now;
         }
+    }
+
+    /// Returns whether the note is on disk.
+    fn save(&self, state: &mut State, name: &str, file: &impl Serialize) -> bool {
+        let written = self.directory.try_write(name, file);
+        if !std::mem::replace(&mut state.failed, written.is_err())
+            && let Err(error) = &written
+        {
+            tracing::warn!(%error, "cannot write the cluster time file ({name})");
+        }
+        written.is_ok()
     }
 }
 
 /// The noted time of a cluster; 0 if there is none.
 pub(crate) fn noted(directory: &Directory, cluster: u128) -> Timestamp {
-    let file = match directory.read::<TimeFile>(TIME) {
-        Ok(Some(file)) => file,
-        Ok(None) => return Timestamp(0),
+    let fields = |file: TimeFile| (file.cluster, file.at_ms, file.sum);
+    Timestamp(read(directory, TIME, cluster, fields))
+}
+
+/// The noted offset of a cluster's wall clocks; 0 if there is none.
+pub(crate) fn noted_offset(directory: &Directory, cluster: u128) -> ClockOffset {
+    let fields = |file: ClockFile| (file.cluster, file.offset_ms as u64, file.sum);
+    ClockOffset::from_millis(read(directory, CLOCK, cluster, fields) as i64)
+}
+
+/// The number in a note, or 0. `fields` returns its cluster, its number and its sum.
+fn read<T: DeserializeOwned>(
+    directory: &Directory,
+    name: &str,
+    cluster: u128,
+    fields: impl FnOnce(T) -> (String, u64, u32),
+) -> u64 {
+    let (owner, number, stored_sum) = match directory.read(name) {
+        Ok(Some(file)) => fields(file),
+        Ok(None) => return 0,
         Err(error) => {
-            tracing::warn!(%error, "ignoring the cluster time file (time.json): it is unreadable");
-            return Timestamp(0);
+            tracing::warn!(%error, "ignoring the cluster time file ({name}): it is unreadable");
+            return 0;
         }
     };
-    if file.sum != sum(&file.cluster, file.at_ms) {
-        tracing::warn!("ignoring the cluster time file (time.json): checksum mismatch");
-        return Timestamp(0);
+    if stored_sum != sum(&owner, number) {
+        tracing::warn!("ignoring the cluster time file ({name}): checksum mismatch");
+        return 0;
     }
-    if file.cluster == hex(cluster) { Timestamp(file.at_ms) } else { Timestamp(0) }
+    if owner == hex(cluster) { number } else { 0 }
 }
 
 #[cfg(test)]

@@ -15,7 +15,7 @@ use tonic::{Status, Streaming};
 
 use super::shards::{self, ShardHandler};
 use crate::boxed::{boxed, spawn_blocking};
-use crate::model::{LogEntry, Slot, Timestamp, Touch, Version, codec};
+use crate::model::{ClockOffset, LogEntry, Slot, Timestamp, Touch, Version, codec};
 use crate::raft::apply::{LruSample, Raft, Snapshots};
 use crate::raft::bootstrap::BootstrapState;
 use crate::raft::cluster::{Members, overview};
@@ -482,6 +482,7 @@ pub(super) fn note(barrier: &ReadBarrier, append: &message::Append) {
     barrier.hard_state.election_timer.note_leader();
     if let Some(stamp_ms) = append.stamp_ms {
         barrier.time.note_leader_stamp(Timestamp(stamp_ms));
+        barrier.time.note_offset(append.clock_offset_ms.map(ClockOffset::from_millis));
     }
     if append.entries.is_empty() {
         barrier.leader.roster.set_quorum_lost(append.quorum_lost);

@@ -27,11 +27,14 @@ impl Node {
         };
         loop {
             let passed = {
-                let view =
+                let mut view =
                     self.group.replica.readable().ok_or(ReadError::Unavailable)?.view(principal, now, keys());
                 match view.as_ref().ok().and_then(View::passed_deadline) {
                     Some(passed) if consistency != Consistency::Stale => passed,
-                    _ => return Ok(view),
+                    _ => {
+                        view.iter_mut().for_each(|view| view.clock_offset = self.clock_offset());
+                        return Ok(view);
+                    }
                 }
             };
             boxed(self.wait_for_expiry(passed, deadline)).await?;

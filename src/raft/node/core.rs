@@ -14,7 +14,7 @@ use crate::directory::FIRST_NODE;
 use crate::member::Member;
 use crate::raft::apply::{Raft, Replica, Retention, Snapshots, StateMachine};
 use crate::raft::commit::Sole;
-use crate::raft::datadir::{Recovery, TimeNote, noted};
+use crate::raft::datadir::{Recovery, TimeNote, noted, noted_offset};
 use crate::raft::log::{GroupLog, HardState, LogStore};
 use crate::raft::outbound::{NetworkFactory, Roster};
 use crate::raft::peer::{Guard, LocalIdentity};
@@ -89,7 +89,8 @@ impl Core {
             let roster = roster(options, host, &log, &replica, peers);
             roster.learn(&membership);
             let noted = noted(&host.directory, cluster);
-            let time = Arc::new(ClusterTime::new(Arc::clone(&options.clock), noted));
+            let time = ClusterTime::new(Arc::clone(&options.clock), noted);
+            let time = Arc::new(time.with_offset(noted_offset(&host.directory, cluster)));
             let store = LogStore::new(log.clone(), pending);
             let purged = store.watch_purged();
             let hard_state = store.hard_state();

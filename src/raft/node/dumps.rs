@@ -32,8 +32,10 @@ impl Dumps<'_> {
         DataVersion::of(&self.group.replica.read())
     }
 
+    /// The offset of the voters. While no leader has told it, that of this node's own clock.
     pub(crate) fn clock_offset(self) -> ClockOffset {
-        ClockOffset::from_millis(self.group.time.offset_ms())
+        let time = &self.group.time;
+        time.agreed_offset().unwrap_or_else(|| ClockOffset::from_millis(time.offset_ms()))
     }
 
     /// Runs blocking work on the state that this node has applied. Snapshots wait meanwhile.

@@ -135,6 +135,7 @@ impl Leadership {
         self.hard_state.learn(&effective);
         if self.time.stamp().is_none() {
             self.time.lead(self.replica.now());
+            self.time.steer(self.node, &self.voters());
             tracing::info!(term, at_ms = self.time.now().0, "this node leads");
         }
         self.batcher.seed(term);

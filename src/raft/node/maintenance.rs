@@ -122,7 +122,7 @@ impl Group {
             if offset_is_large && !was_large {
                 tracing::warn!(
                     offset_ms,
-                    "the wall clock is far from cluster time (ahead if the offset is positive); cluster time converges at 500 ppm. {CLOCK_ADVICE}"
+                    "the wall clock is far from cluster time (ahead if the offset is positive). {CLOCK_ADVICE}"
                 );
             }
             self.gather_touches();

@@ -12,6 +12,7 @@
 
 mod accounts;
 mod backup;
+mod clocks;
 mod commands;
 mod compaction;
 mod core;

@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 use openraft::async_runtime::WatchReceiver;
 
 use super::handle::Node;
-use crate::model::{Answer, Key, Level, NodeId, Principal, Query};
+use crate::model::{Answer, ClockOffset, Key, Level, NodeId, Principal, Query};
 use crate::raft::cluster::matched;
 use crate::raft::commit::Sole;
 use crate::raft::read::Contact;
@@ -51,6 +51,7 @@ impl Node {
             level: self.group.replica.store.read().level(),
             max_level: self.group.leader.roster.max_level(),
             clock_offset_ms: self.group.time.offset_ms(),
+            voters_clock_offset_ms: self.group.time.agreed_offset().map(ClockOffset::millis),
             ready: self.group.has_leader()
                 && !self.group.leader.is_blocked()
                 && has_data

@@ -12,7 +12,7 @@ use crate::model::Timestamp;
 use crate::raft::apply::Checkpoint;
 use crate::raft::log::HardState;
 use crate::raft::peer::message;
-use crate::raft::time::Clocks;
+use crate::raft::time::{Clocks, ClusterTime};
 use crate::raft::types::{
     LogId, TypeConfig, Vote, from_record, from_wal, to_record, to_wal, type_config, vote_from_wal,
     vote_to_wal,
@@ -104,7 +104,7 @@ pub(crate) fn vote_response(verdict: message::VoteReply) -> VoteResponse<TypeCon
 /// must count it.
 pub(super) fn append(
     request: &AppendEntriesRequest<TypeConfig>,
-    stamp_ms: Option<u64>,
+    time: &ClusterTime,
     hard_state: &HardState,
 ) -> message::Append {
     if let Some(commit) = &request.leader_commit {
@@ -119,7 +119,8 @@ pub(super) fn append(
         prev: request.prev_log_id.as_ref().map(log_id),
         commit: request.leader_commit.as_ref().map(log_id),
         entries: entries.collect(),
-        stamp_ms,
+        stamp_ms: time.stamp().map(|at| at.0),
+        clock_offset_ms: Some(time.voters_offset().millis()),
         quorum_lost: false,
         wants_receipt: false,
     }

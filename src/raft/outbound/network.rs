@@ -161,7 +161,7 @@ impl PeerNetwork {
         let appends = appends.then(move |request| {
             detector.term.store(request.vote.leader_id.term, Ordering::Relaxed);
             sending.unanswered.fetch_add(1, Ordering::Relaxed);
-            let mut append = convert::append(&request, time.stamp().map(|at| at.0), &hard_state);
+            let mut append = convert::append(&request, &time, &hard_state);
             if let Some(last) = append.entries.last().filter(|_| has_receipts) {
                 append.wants_receipt =
                     hard_state.grants.wants_receipt(detector.id, append.vote.term, last.id.index);
@@ -263,9 +263,9 @@ impl RaftNetworkV2<TypeConfig> for PeerNetwork {
         request: AppendEntriesRequest<TypeConfig>,
         _: RPCOption,
     ) -> Result<AppendResult<TypeConfig>, RPCError<TypeConfig>> {
-        let stamp_ms = self.time.stamp().map(|at| at.0);
         let quorum_lost = self.roster.quorum_lost();
-        let append = message::Append { quorum_lost, ..convert::append(&request, stamp_ms, &self.hard_state) };
+        let append =
+            message::Append { quorum_lost, ..convert::append(&request, &self.time, &self.hard_state) };
         let sender =
             HeartbeatSender { id: self.id, roster: self.roster.clone(), time: Arc::clone(&self.time) };
         sender.send(append, self.lease).await.map_err(failed)

@@ -178,6 +178,7 @@ impl Proposer<'_> {
             turns: Arc::clone(&self.batcher.turns),
             info: self.batcher.scripts.info.get().cloned(),
             at: in_flight.iter().map(|entry| entry.footprint.at).fold(self.time.now(), Ord::max),
+            clock_offset: self.time.voters_offset(),
             free_bytes: memory.free_bytes().saturating_sub(added_bytes),
             ceiling: memory.effective_limits(),
             spare_bytes: memory.spare_bytes().saturating_sub(added_bytes),

@@ -33,8 +33,8 @@ use crate::commands::{
 };
 use crate::model::limits::MAX_ROUND_BYTES;
 use crate::model::{
-    Base, Ceiling, Key, Level, Listing, Parameter, Principal, Round, Tag, Tags, Timestamp, Touch, Victims,
-    codec,
+    Base, Ceiling, ClockOffset, Key, Level, Listing, Parameter, Principal, Round, Tag, Tags, Timestamp,
+    Touch, Victims, codec,
 };
 use crate::raft::apply::Replica;
 use crate::raft::peer::message::encode_replies;
@@ -82,6 +82,7 @@ pub(super) struct Plan {
     pub(super) turns: Arc<Turns>,
     pub(super) info: Option<InfoSource>,
     pub(super) at: Timestamp,
+    pub(super) clock_offset: ClockOffset,
     /// The memory of this node, without the growth of the entries in flight.
     pub(super) free_bytes: u64,
     /// The sizes at which a cache evicts for its containers.
@@ -288,6 +289,7 @@ impl Plan {
 
     /// Sets the limits of a new view. Returns its base, which counts unless it overlaps.
     fn prepare<'a>(&self, view: &mut View<'a>, store: &Store, forecaster: Forecaster<'a>) -> Base {
+        view.clock_offset = self.clock_offset;
         view.spare_bytes = self.spare_bytes;
         view.peer_spare_bytes = self.peer_spare_bytes;
         if let Some(ceiling) = self.ceiling {

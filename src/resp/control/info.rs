@@ -210,8 +210,10 @@ fn server(shared: &Shared, port: u16, kv: &Kv, stats: &Stats, lines: &mut Lines)
     lines.add("run_id", format!("{:032x}{:08x}", stats.node.cluster, kv.boot_id() as u32));
     lines.add("tcp_port", port);
     lines.add("server_time_usec", SystemClock.wall().0 * 1_000);
-    // `kvorum import` corrects deadlines by this.
-    lines.add("clock_offset_ms", stats.node.clock_offset_ms);
+    // `kvorum import` corrects deadlines by the first offset, which is left over by commands, and reads backups with the second.
+    let agreed_ms = stats.node.voters_clock_offset_ms;
+    lines.add("clock_offset_ms", if agreed_ms.is_some() { 0 } else { stats.node.clock_offset_ms });
+    lines.add("voters_clock_offset_ms", agreed_ms.unwrap_or(0));
     lines.add("uptime_in_seconds", uptime);
     lines.add("uptime_in_days", uptime / 86_400);
     lines.add("monotonic_clock", "POSIX clock_gettime");

@@ -89,7 +89,7 @@ fn on_connection(
         Control::ClientUnpause => client::unpause(session, output),
         Control::Replicaof => persistence::replicate(request, output),
         Control::Replconf => persistence::prepare_sync(session, request, output),
-        Control::Time => server::time(output),
+        Control::Time => server::time(session, output),
         _ => describer(control)?(request, output),
     })
 }

@@ -10,8 +10,9 @@ use crate::resp::session::Session;
 /// Entries that SLOWLOG GET returns by default.
 const SLOW_REQUESTS: i64 = 10;
 
-pub(super) fn time(output: &mut Output) -> Result<(), Failure> {
-    crate::commands::write_time(SystemClock.wall(), output);
+pub(super) fn time(session: &Session, output: &mut Output) -> Result<(), Failure> {
+    let now = session.shared.gate.kv().map_or_else(|_| SystemClock.wall(), |kv| kv.wall_time());
+    crate::commands::write_time(now, output);
     Ok(())
 }
 

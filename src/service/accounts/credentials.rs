@@ -27,7 +27,9 @@ pub struct NewToken {
 impl Accounts {
     /// The caller's user, as far as this node knows; `None` where nobody needs to log in.
     pub(crate) fn known_user(&self, principal: &Principal) -> Option<UserView> {
-        self.node.known_accounts(|accounts, now| accounts.rights(principal, now).user().map(UserView::from))
+        self.node.known_accounts(|accounts, now| {
+            accounts.rights(principal, now).user().map(|user| UserView::new(user, self.node.clock_offset()))
+        })
     }
 
     /// The caller.
@@ -38,10 +40,10 @@ impl Accounts {
             let current = credential_of(principal);
             let held = current.and_then(|id| accounts.credential(id));
             Ok(Me {
-                user: rights.user().map(UserView::from),
+                user: rights.user().map(|user| UserView::new(user, self.node.clock_offset())),
                 credential: held
                     .zip(rights.user())
-                    .map(|(held, user)| CredentialView::new(held, user, current)),
+                    .map(|(held, user)| CredentialView::new(held, user, current, self.node.clock_offset())),
             })
         });
         me.await
@@ -58,7 +60,9 @@ impl Accounts {
             let rights = accounts.rights(principal, now);
             let user = subject(accounts, &rights, of)?;
             let held = accounts.credentials_of(user.id).filter(|held| !held.has_ended(now));
-            Ok(held.map(|held| CredentialView::new(held, user, current)).collect::<Vec<_>>())
+            Ok(held
+                .map(|held| CredentialView::new(held, user, current, self.node.clock_offset()))
+                .collect::<Vec<_>>())
         });
         let mut found = found.await?;
         found.reverse();
@@ -100,7 +104,7 @@ impl Accounts {
         let find = |accounts: &raft::Accounts, _| accounts.credential(id).cloned();
         let held = self.node.accounts(Consistency::Linearizable, self.config.deadline(), find).await;
         let held = held.ok().flatten().ok_or(Error::UnknownOutcome)?;
-        Ok((CredentialView::new(&held, &user, None), secret.text(id)))
+        Ok((CredentialView::new(&held, &user, None, self.node.clock_offset()), secret.text(id)))
     }
 
     /// Ends a session or a token of the caller. Admins can end anybody's.

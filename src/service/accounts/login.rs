@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use super::views::Me;
+use super::views::{Me, UserView};
 use crate::auth::{Hidden, Password, Presented, Secret};
 use crate::boxed::boxed;
 use crate::model::limits::MAX_LABEL_BYTES;
@@ -117,7 +117,9 @@ impl Accounts {
         self.audit.note_of(user.name.as_str(), "login", "", origin);
         let me = match self.me(&session.principal()).await {
             // Concurrent logins of the user have displaced the session already. This login succeeded all the same.
-            Err(Error::Unauthenticated) => Me { user: Some((&user).into()), credential: None },
+            Err(Error::Unauthenticated) => {
+                Me { user: Some(UserView::new(&user, self.node.clock_offset())), credential: None }
+            }
             me => me?,
         };
         Ok((session, me))

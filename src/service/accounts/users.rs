@@ -43,7 +43,11 @@ impl Accounts {
     ) -> Result<Vec<UserView>, Error> {
         let users = self.look_at_accounts(|accounts, now| {
             accounts.rights(principal, now).as_role(Role::Admin)?;
-            Ok(accounts.users_after(after).take(most.min(MOST)).map(UserView::from).collect())
+            Ok(accounts
+                .users_after(after)
+                .take(most.min(MOST))
+                .map(|user| UserView::new(user, self.node.clock_offset()))
+                .collect())
         });
         users.await
     }
@@ -52,7 +56,10 @@ impl Accounts {
     pub(crate) async fn user(&self, principal: &Principal, name: &UserName) -> Result<UserView, Error> {
         let user = self.look_at_accounts(|accounts, now| {
             accounts.rights(principal, now).as_role(Role::Admin)?;
-            accounts.find_user(name).map(UserView::from).ok_or(Error::NoSuchAccount)
+            accounts
+                .find_user(name)
+                .map(|user| UserView::new(user, self.node.clock_offset()))
+                .ok_or(Error::NoSuchAccount)
         });
         user.await
     }
@@ -80,7 +87,9 @@ impl Accounts {
             .audited(caller, "user-add", &format!("{name}, {role}"), self.account(caller, change))
             .await?;
         // Another node may have applied the change before this one.
-        let find = |accounts: &crate::raft::Accounts, _| accounts.find_user(&name).map(UserView::from);
+        let find = |accounts: &crate::raft::Accounts, _| {
+            accounts.find_user(&name).map(|user| UserView::new(user, self.node.clock_offset()))
+        };
         let user = self.node.accounts(Consistency::Linearizable, self.config.deadline(), find).await;
         user.ok().flatten().ok_or(Error::UnknownOutcome)
     }

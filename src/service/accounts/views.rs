@@ -1,9 +1,7 @@
 //! Accounts as users see them, without secrets.
 
-use std::sync::Arc;
-
 use crate::model::{
-    Credential, CredentialId, CredentialKind, Permissions, Timestamp, User, UserId, UserName,
+    ClockOffset, Credential, CredentialId, CredentialKind, Permissions, Timestamp, User, UserId, UserName,
 };
 
 /// A user.
@@ -17,18 +15,18 @@ pub struct UserView {
     pub permissions: Permissions,
     /// Whether they can log in with a password.
     pub has_password: bool,
-    /// Cluster time at which they were added.
+    /// The time at which they were added.
     pub created_at: Timestamp,
 }
 
-impl From<&Arc<User>> for UserView {
-    fn from(user: &Arc<User>) -> UserView {
+impl UserView {
+    pub(super) fn new(user: &User, offset: ClockOffset) -> UserView {
         UserView {
             id: user.id,
             name: user.name.clone(),
             permissions: user.permissions.clone(),
             has_password: user.password.is_some(),
-            created_at: user.created_at,
+            created_at: offset.to_wall(user.created_at),
         }
     }
 }
@@ -44,9 +42,9 @@ pub struct CredentialView {
     pub label: Box<str>,
     /// Upper limit of its permissions. The role is never above its user's.
     pub permissions: Permissions,
-    /// Cluster time at which it was made.
+    /// The time at which it was made.
     pub created_at: Timestamp,
-    /// Cluster time of the last noted use: for a token, at most one a day.
+    /// The time of the last noted use: for a token, at most one a day.
     pub used_at: Timestamp,
     /// When it ends if it is not used any more; `None`: never.
     pub ends_at: Option<Timestamp>,
@@ -55,16 +53,21 @@ pub struct CredentialView {
 }
 
 impl CredentialView {
-    pub(super) fn new(held: &Credential, user: &User, current: Option<CredentialId>) -> CredentialView {
+    pub(super) fn new(
+        held: &Credential,
+        user: &User,
+        current: Option<CredentialId>,
+        offset: ClockOffset,
+    ) -> CredentialView {
         let role = held.permissions.role().min(user.permissions.role());
         CredentialView {
             id: held.id,
             kind: held.kind,
             label: held.label.clone(),
             permissions: held.permissions.with_role(role),
-            created_at: held.created_at,
-            used_at: held.used_at,
-            ends_at: held.ends_at(),
+            created_at: offset.to_wall(held.created_at),
+            used_at: offset.to_wall(held.used_at),
+            ends_at: held.ends_at().map(|at| offset.to_wall(at)),
             is_current: Some(held.id) == current,
         }
     }

@@ -38,7 +38,12 @@ impl Executor {
         if self.levels.is_legacy() {
             boxed(self.admit_legacy_read(query)).await?;
         }
-        let read = self.node.peek_keys(context.principal, query, consistency, context.deadline).await?;
+        let mut read = self.node.peek_keys(context.principal, query, consistency, context.deadline).await?;
+        self.node.clock_offset().results_to_wall(
+            std::slice::from_mut(&mut read.answer),
+            &mut [],
+            &mut read.now,
+        );
         match denied(&read.answer) {
             Some(denial) => Err(denial.into()),
             None => Ok(read),
@@ -57,9 +62,12 @@ impl Executor {
     pub(crate) async fn write_here(
         &self,
         context: &Context<'_>,
-        transaction: Arc<Transaction>,
+        mut transaction: Arc<Transaction>,
         reads: Vec<(usize, Query)>,
     ) -> Result<Reply, Error> {
+        if !self.is_on_time() {
+            transaction = boxed(self.in_cluster_time(context, transaction)).await?;
+        }
         if self.levels.is_legacy() {
             boxed(self.admit_legacy_write(&transaction, &reads)).await?;
         }
@@ -71,7 +79,7 @@ impl Executor {
         context.reserve(self.limit_write(&transaction, &reads)?).await?;
         let has_commands = !transaction.commands.is_empty();
         let options = &context.write_options();
-        let reply = if transaction.commands.iter().any(|command| matches!(command, Command::Clear)) {
+        let mut reply = if transaction.commands.iter().any(|command| matches!(command, Command::Clear)) {
             let principal = transaction.principal;
             let has_cleared = |reply: &Reply| {
                 reply.outcomes.iter().any(|outcome| matches!(outcome, Outcome::Cleared { .. }))
@@ -86,6 +94,7 @@ impl Executor {
         } else {
             self.node.transact_shared(transaction, reads, options).await?
         };
+        self.in_wall_time(&mut reply);
         check_reply(reply, has_commands)
     }
 

@@ -7,6 +7,7 @@ mod legacy;
 mod legacy_locks;
 mod plan;
 pub(super) mod read_limit;
+mod wall_time;
 
 pub(crate) use executor::{Executor, check_reply, max_value_bytes};
 pub(crate) use job::{Job, call, check};

@@ -167,8 +167,11 @@ impl Kv {
         tag: WriteTag,
     ) -> Result<ShardReply, Error> {
         let replies = |replies| ShardReply::Replies(ExecuteReply::encode(replies));
-        let settlement =
+        let mut settlement =
             self.node.writes().settle_foreign(tag.into(), tag.after_index, context.deadline).await;
+        if let Some(Settlement::Transacted(reply)) = &mut settlement {
+            self.executor.in_wall_time(reply);
+        }
         let reply = match (settlement.ok_or(Error::UnknownOutcome)?, call) {
             (Settlement::NotApplied, _) => Some(ShardReply::Flag(false)),
             (Settlement::Evaluated(bytes), _) => decode_replies(bytes).map(replies),

@@ -176,8 +176,10 @@ impl Keys {
     /// Why a key of this shard is gone, if this node remembers.
     pub(crate) fn removal(&self, key: &Key, now: Timestamp) -> Option<Removal> {
         // The time in the store stands still while nobody writes.
-        let now = now.max(self.node.now());
-        self.node.gone(key).map(|gone| Removal { ago_ms: now.millis_since(gone.at), gone })
+        let offset = self.node.clock_offset();
+        let now = now.max(offset.to_wall(self.node.now()));
+        let gone = self.node.gone(key).map(|gone| Gone { at: offset.to_wall(gone.at), ..gone })?;
+        Some(Removal { ago_ms: now.millis_since(gone.at), gone })
     }
 
     /// Runs commands in the database of `key` as one transaction. Returns `false`, and runs nothing, if there is a

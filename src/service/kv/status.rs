@@ -44,7 +44,14 @@ impl Kv {
 
     /// The oldest state that can be rebuilt from this node's files.
     pub(crate) fn oldest_state(&self) -> Option<Base> {
-        self.node.saver().oldest_state()
+        let mut oldest = self.node.saver().oldest_state()?;
+        oldest.at = self.node.clock_offset().to_wall(oldest.at);
+        Some(oldest)
+    }
+
+    /// This node's wall clock, unless it differs from those of the voters.
+    pub(crate) fn wall_time(&self) -> Timestamp {
+        self.node.wall_time()
     }
 
     /// The stored scripts and their bytes, as this node has them.

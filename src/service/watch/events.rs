@@ -4,7 +4,9 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
-use crate::model::{Access, Bookmark, Cause, Database, Key, Kind, Principal, Role, Timestamp, Version};
+use crate::model::{
+    Access, Bookmark, Cause, ClockOffset, Database, Key, Kind, Principal, Role, Timestamp, Version,
+};
 use crate::raft::{Compacted, FeedReader, Node};
 use crate::service::error::Error;
 
@@ -54,7 +56,7 @@ pub(crate) struct Event {
     pub(crate) version: Version,
     /// The value of a put of a string, if the watch asked for values.
     pub(crate) value: Option<Bytes>,
-    /// The deadline of a put, in cluster time.
+    /// The deadline of a put, by the wall clock.
     pub(crate) deadline: Option<Timestamp>,
     /// Whether the next event belongs to the same transaction.
     pub(crate) more: bool,
@@ -87,7 +89,7 @@ impl Event {
 
 impl Watch {
     /// Takes the next matching events from the feed. A swap of the database has no events for its new keys.
-    pub(crate) fn read(&self, reader: &mut FeedReader) -> Result<Vec<Event>, Compacted> {
+    pub(crate) fn read(&self, reader: &mut FeedReader, offset: ClockOffset) -> Result<Vec<Event>, Compacted> {
         let (mut selected, mut bytes, mut seen) = (Vec::<Event>::new(), 0, 0);
         while bytes < UPDATE_BYTES
             && seen < YIELD_EVENTS
@@ -114,7 +116,7 @@ impl Watch {
                         key: events.shared_key(header),
                         version: header.version,
                         value: self.values.then(|| events.value(header)).flatten(),
-                        deadline: header.deadline,
+                        deadline: header.deadline.map(|deadline| offset.to_wall(deadline)),
                         more: true,
                     };
                     bytes += event.bytes();

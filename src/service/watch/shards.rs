@@ -195,7 +195,8 @@ impl Watches {
         let mut reader = self.node.feed().reader(watch.keys.prefix(), start);
         reader.peek()?;
         let events = loop {
-            let mut events = if request.waits { watch.read(&mut reader)? } else { Vec::new() };
+            let mut events =
+                if request.waits { watch.read(&mut reader, self.node.clock_offset())? } else { Vec::new() };
             watch.authorize(&self.node, &principal, &mut events)?;
             let is_behind = reader.position().index < end.index;
             if !request.waits || !events.is_empty() || !is_behind && Instant::now() >= until {

@@ -216,7 +216,7 @@ impl Watcher {
             {
                 return Err(Error::Compacted);
             }
-            Source::Feed(reader) => self.request.read(reader)?,
+            Source::Feed(reader) => self.request.read(reader, node.clock_offset())?,
         };
         self.request.authorize(node, &self.principal, &mut events)?;
         Ok(events)

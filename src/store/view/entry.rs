@@ -3,8 +3,8 @@
 use bytes::Bytes;
 
 use crate::model::{
-    Class, Condition, Denial, Edit, Elements, HashSlot, Key, Kind, Slot, StoreLimits, Timestamp, Touch,
-    Version, shift_deadlines,
+    Class, ClockOffset, Condition, Denial, Edit, Elements, HashSlot, Key, Kind, Slot, StoreLimits, Timestamp,
+    Touch, Version, shift_deadlines, shift_stream_times,
 };
 use crate::store::collection::Collection;
 use crate::store::hash::{value_hash, words};
@@ -61,14 +61,30 @@ pub(crate) struct Entry {
 }
 
 impl Entry {
-    /// The same entry with its deadlines, and those of its fields, for another clock.
-    pub(crate) fn shifted(mut self, shift: impl Fn(Timestamp) -> Timestamp) -> Entry {
-        self.deadline = self.deadline.map(&shift);
-        if let Value::Collection(hash) = &mut self.value
-            && hash.has_deadlines()
-        {
-            let deadlines = Elements::from_pairs(hash.deadline_pairs());
-            hash.apply(&Edit::Expire(shift_deadlines(&deadlines, |deadline| shift(deadline).0)));
+    /// The same entry for a clock that is ahead by `offset`.
+    pub(crate) fn shifted(self, offset: ClockOffset) -> Entry {
+        Entry { value: self.value.shifted(offset), deadline: self.deadline.map(|at| offset.to_wall(at)) }
+    }
+}
+
+impl Value {
+    /// The same value for a clock that is ahead by `offset`: with other deadlines of fields, or times of consumer groups.
+    pub(crate) fn shifted(mut self, offset: ClockOffset) -> Value {
+        let shift = |at| offset.to_wall(at);
+        match &mut self {
+            _ if offset.is_zero() => {}
+            Value::Collection(hash) if hash.has_deadlines() => {
+                let deadlines = Elements::from_pairs(hash.deadline_pairs());
+                hash.apply(&Edit::Expire(shift_deadlines(&deadlines, |deadline| shift(deadline).0)));
+            }
+            Value::Collection(stream) if stream.kind() == Kind::Stream => {
+                let shifted = |(name, value)| Some((name, shift_stream_times(name, value, shift)?));
+                let timed = Elements::from_pairs(stream.iter().filter_map(shifted));
+                if !timed.is_empty() {
+                    stream.apply(&Edit::Put(timed));
+                }
+            }
+            _ => {}
         }
         self
     }

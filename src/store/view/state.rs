@@ -11,8 +11,8 @@ use super::reads::Reads;
 use super::space::Space;
 use crate::model::limits::MAX_READ_BYTES;
 use crate::model::{
-    Access, Check, Database, Denial, Feature, HashSlot, Key, KeyScope, Kind, Level, Mutation, PopId,
-    ShardState, StoreLimits, Timestamp, Touch,
+    Access, Check, ClockOffset, Database, Denial, Feature, HashSlot, Key, KeyScope, Kind, Level, Mutation,
+    PopId, ShardState, StoreLimits, Timestamp, Touch,
 };
 use crate::store::accounts::Permit;
 use crate::store::collection::Collection;
@@ -138,6 +138,8 @@ pub(crate) struct View<'a> {
     pub(crate) is_touching: bool,
     pub(crate) lookups: Lookups,
     pub(crate) reads: Reads,
+    /// Converts the times of clients. The view itself has only cluster time.
+    pub(crate) clock_offset: ClockOffset,
     /// Whether a script calls the running command.
     pub(crate) is_scripted: bool,
     /// The id under which the store holds the next [pop](View::pop).
@@ -234,6 +236,7 @@ impl<'a> View<'a> {
             is_touching: true,
             lookups: Lookups::default(),
             reads: Reads::default(),
+            clock_offset: ClockOffset::default(),
             is_scripted: false,
             pop_id: None,
             has_pops: false,
@@ -254,6 +257,11 @@ impl<'a> View<'a> {
     /// Cluster time. A key whose deadline is at or before it is absent.
     pub(crate) fn now(&self) -> Timestamp {
         self.now
+    }
+
+    /// The same moment by the wall clocks of the voters.
+    pub(crate) fn wall_time(&self) -> Timestamp {
+        self.clock_offset.to_wall(self.now)
     }
 
     pub(crate) fn level(&self) -> Level {

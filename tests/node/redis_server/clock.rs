@@ -87,7 +87,7 @@ fn imports_keep_ttls() {
     check_ttls(&mut right.connect());
 }
 
-/// Goal: the log and the status name the way out, and it keeps the keys and makes EXPIREAT right.
+/// Goal: the log and the status name the way out, and it keeps the keys. EXPIREAT is right before and after.
 #[test]
 fn an_export_into_a_new_cluster_ends_the_offset() {
     const ADVICE: &str = "`kvorum export` the keys, and `kvorum import` them into a new cluster";
@@ -99,7 +99,7 @@ fn an_export_into_a_new_cluster_ends_the_offset() {
         link.calls(&["SET k v", &format!("EXPIREAT k {}", now + 3_600)]);
         link.number("EXISTS k")
     };
-    assert_eq!(expire(&mut link), 0);
+    assert_eq!(expire(&mut link), 1);
     server.wait_until(|server| server.log().contains(ADVICE));
     eventually("the status warns", || {
         server.administer(&["cluster", "status"]).contains(ADVICE).then_some(())

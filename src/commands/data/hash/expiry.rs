@@ -151,7 +151,7 @@ fn expire(
     output: &mut Output,
 ) -> Result<(), Failure> {
     let (key, now) = checked_key(request, view)?;
-    let Expire { deadline, condition, fields } = Expire::parse(request, unit, now)?;
+    let Expire { deadline, condition, fields } = Expire::parse(request, unit, view)?;
     let change = Change::until(deadline, now);
     output.array(fields.len());
     change_fields(view, &key, (words(request, &fields), change), |field| {
@@ -167,10 +167,11 @@ fn expire(
 }
 
 fn times(unit: Unit, request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
+    let offset = view.clock_offset;
     let (hash, now) = view.hash(&request.key(1)?)?;
     let fields = only_fields(request)?;
     let time = |deadline: Timestamp| {
-        let millis = if unit.is_absolute { deadline.0 } else { deadline.millis_since(now) };
+        let millis = if unit.is_absolute { offset.to_wall(deadline).0 } else { deadline.millis_since(now) };
         millis.div_ceil(if unit.is_seconds { 1_000 } else { 1 }) as i64
     };
     output.array(fields.len());
@@ -213,7 +214,7 @@ fn hgetdel(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> R
 
 fn hgetex(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
     let (key, now) = checked_key(request, view)?;
-    let Access { lifetime, fields, .. } = Access::parse(request, false, now)?;
+    let Access { lifetime, fields, .. } = Access::parse(request, false, view)?;
     let change = lifetime.map(|lifetime| match lifetime {
         Lifetime::Until(deadline) => Change::until(deadline, now),
         Lifetime::Keyword => Change::Persist,
@@ -222,7 +223,7 @@ fn hgetex(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Re
 }
 
 fn hsetex(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
-    let Access { lifetime, must_exist, key_must_exist, fields } = Access::parse(request, true, view.now())?;
+    let Access { lifetime, must_exist, key_must_exist, fields } = Access::parse(request, true, view)?;
     let key = request.key(1)?;
     let names = words(request, &fields).step_by(2);
     let exists = view.peek(&key)?.is_some();

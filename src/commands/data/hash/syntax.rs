@@ -5,6 +5,7 @@ use std::ops::Range;
 use crate::commands::data::expiry::Unit;
 use crate::commands::protocol::{Failure, Request, integer};
 use crate::model::Timestamp;
+use crate::store::View;
 
 /// The latest deadline of a field in Redis, in the year 4199.
 const MAX_FIELD_DEADLINE_MS: u64 = (1 << 46) - 1;
@@ -61,14 +62,14 @@ impl Condition {
 }
 
 impl Expire {
-    pub(super) fn parse(request: &Request<'_>, unit: Unit, now: Timestamp) -> Result<Expire, Failure> {
+    pub(super) fn parse(request: &Request<'_>, unit: Unit, view: &View<'_>) -> Result<Expire, Failure> {
         const CONDITIONS: [(&str, Condition); 4] = [
             ("NX", Condition::Persistent),
             ("XX", Condition::Volatile),
             ("GT", Condition::Later),
             ("LT", Condition::Earlier),
         ];
-        let deadline = deadline(request, 2, unit, now)?;
+        let deadline = deadline(request, 2, unit, view)?;
         let (mut condition, mut has_conflict, mut fields, mut at) = (None, false, 0..0, 3);
         while at < request.len() {
             if request.is(at, "FIELDS") {
@@ -94,7 +95,7 @@ impl Expire {
 
 impl Access {
     /// The arguments of HSETEX if `has_values`, else those of HGETEX.
-    pub(super) fn parse(request: &Request<'_>, has_values: bool, now: Timestamp) -> Result<Access, Failure> {
+    pub(super) fn parse(request: &Request<'_>, has_values: bool, view: &View<'_>) -> Result<Access, Failure> {
         let own_keyword = if has_values { "KEEPTTL" } else { "PERSIST" };
         let (mut access, mut at) = (Access::default(), 2);
         while at < request.len() {
@@ -113,7 +114,7 @@ impl Access {
                 at += usize::from(unit.is_some());
                 access.lifetime = Some(match unit {
                     Some(_) if at == request.len() => return Err(Failure::of("ERR missing expire time")),
-                    Some(unit) => Lifetime::Until(deadline(request, at, unit, now)?),
+                    Some(unit) => Lifetime::Until(deadline(request, at, unit, view)?),
                     None => Lifetime::Keyword,
                 });
             } else if has_values && let Some(wanted) = keyword(request, at, &[("XX", true), ("NX", false)]) {
@@ -175,14 +176,14 @@ fn unknown(request: &Request<'_>, at: usize) -> Failure {
     Failure::new(format!("ERR unknown argument: {:.128}", String::from_utf8_lossy(request.word(at))))
 }
 
-fn deadline(request: &Request<'_>, at: usize, unit: Unit, now: Timestamp) -> Result<Timestamp, Failure> {
+fn deadline(request: &Request<'_>, at: usize, unit: Unit, view: &View<'_>) -> Result<Timestamp, Failure> {
     let time = u64::try_from(request.integer(at)?);
     let time = time.map_err(|_| Failure::of("ERR invalid expire time, must be >= 0"))?;
     let millis = time.saturating_mul(if unit.is_seconds { 1_000 } else { 1 });
-    let deadline = millis.saturating_add(if unit.is_absolute { 0 } else { now.0 });
+    let deadline = millis.saturating_add(if unit.is_absolute { 0 } else { view.wall_time().0 });
     if deadline > MAX_FIELD_DEADLINE_MS {
         let command = String::from_utf8_lossy(request.word(0)).to_lowercase();
         return Err(Failure::new(format!("ERR invalid expire time in '{command}' command")));
     }
-    Ok(Timestamp(deadline))
+    Ok(view.clock_offset.to_cluster(Timestamp(deadline)))
 }

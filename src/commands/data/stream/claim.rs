@@ -95,13 +95,16 @@ impl<'a> Claim<'a> {
     }
 
     /// Reads the options of XCLAIM. Returns the id of LASTID, or `0-0`.
-    fn read_options(&mut self, mut args: Args<'_>, now: Timestamp) -> Result<StreamId, Failure> {
+    fn read_options(&mut self, mut args: Args<'_>, view: &View<'_>) -> Result<StreamId, Failure> {
+        let (now, offset) = (view.wall_time(), view.clock_offset);
         let number = |args: &mut Args<'_>, option: &str| {
             args.integer()
                 .map_err(|_| Failure::new(format!("ERR Invalid {option} option argument for XCLAIM")))
         };
         // The clock of a client may be wrong, so an impossible time is no error.
-        let past = |millis: i64| u64::try_from(millis).map_or(now, |millis| now.min(Timestamp(millis)));
+        let past = |millis: i64| {
+            offset.to_cluster(u64::try_from(millis).map_or(now, |millis| now.min(Timestamp(millis))))
+        };
         let mut last_id = StreamId::MIN;
         while !args.is_empty() {
             if args.flag("FORCE") {
@@ -179,7 +182,7 @@ fn xclaim(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Re
     let group = find_group(&draft, request)?;
     let mut claim = Claim::new(request, "XCLAIM", now)?;
     let ids: Vec<_> = request.words(5).map_while(|word| syntax::id(word).ok()).collect();
-    let last_id = claim.read_options(request.args(5 + ids.len()), now)?.max(group.last_id);
+    let last_id = claim.read_options(request.args(5 + ids.len()), draft.view)?.max(group.last_id);
     draft.set_group(claim.member.group, Group { last_id, ..group });
     ids.into_iter().try_for_each(|id| claim.attempt(&mut draft, id))?;
     claim.finish(draft, output)

@@ -86,7 +86,7 @@ fn xadd(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Resu
         return Ok(());
     }
     let header = draft.stream.header();
-    let id = new_id.after(header.last_id, draft.view.now())?;
+    let id = new_id.after(header.last_id, draft.view.wall_time())?;
     let mut fields = Vec::new();
     while let (Ok(field), Ok(value)) = (args.word(), args.word()) {
         encode_element(&mut fields, &[field], value);

@@ -5,7 +5,7 @@ use super::trim::STEP_ENTRIES;
 use super::{reply, syntax};
 use crate::commands::protocol::{Failure, Output, Request};
 use crate::commands::spec::{Control, Family, row};
-use crate::model::{Group, Level, Section, StreamId};
+use crate::model::{Group, Level, Section, StreamId, Timestamp};
 use crate::store::{Stream, View};
 
 #[rustfmt::skip]
@@ -37,6 +37,10 @@ impl Report<'_, '_> {
 
     fn id(&mut self, name: &str, id: StreamId) {
         reply::id(id, self.label(name));
+    }
+
+    fn time(&mut self, at: Timestamp) {
+        self.output.integer(self.view.clock_offset.to_wall(at).0 as i64);
     }
 
     /// Begins the map of a group or a consumer, with `pairs` more fields after its name.
@@ -100,8 +104,13 @@ impl Report<'_, '_> {
             self.label("consumers").array(stream.listed_consumers(group).len());
             for (name, consumer) in stream.listed_consumers(group) {
                 self.begin(name, 4)?;
-                self.label("seen-time").integer(consumer.seen_at.0 as i64);
-                self.label("active-time").integer(consumer.active_at.map_or(-1, |at| at.0 as i64));
+                self.label("seen-time");
+                self.time(consumer.seen_at);
+                self.label("active-time");
+                match consumer.active_at {
+                    Some(at) => self.time(at),
+                    None => self.output.integer(-1),
+                }
                 self.pending(stream, (group, Some(name)), count)?;
             }
         }
@@ -126,7 +135,7 @@ impl Report<'_, '_> {
             if consumer.is_none() {
                 self.output.bulk(owner);
             }
-            self.output.integer(delivery.at.0 as i64);
+            self.time(delivery.at);
             self.output.integer(delivery.count);
         }
         Ok(())

@@ -146,7 +146,7 @@ fn increx(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Re
     options.write([new, applied.ok_or(INFINITE)?], output)?;
     let has_deadline = view.peek(&key)?.is_some_and(|entry| entry.deadline.is_some());
     let is_kept = if has_deadline { options.keeps_deadline } else { options.persists };
-    let expiry = expiry.filter(|_| !is_kept);
+    let expiry = expiry.filter(|_| !is_kept).map(|expiry| view.clock_offset.expiry_to_cluster(expiry));
     if matches!(expiry, Some(Expiry::At(at)) if at <= view.now()) {
         view.delete(&key)?;
         return Ok(());

@@ -174,7 +174,7 @@ fn set_if(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Re
     let before = view.string(&key)?.cloned();
     let holds = options.comparison.ok_or(Failure::INTERNAL)?.holds(before.as_deref(), request, view)?;
     if holds {
-        view.put(&key, request.share(2), expiry)?;
+        view.put(&key, request.share(2), view.clock_offset.expiry_to_cluster(expiry))?;
     }
     match before {
         Some(before) if options.get => output.value(&before),
@@ -315,7 +315,7 @@ fn msetex(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Re
         return Err(Failure::of("ERR wrong number of key-value pairs"));
     }
     let options = Options::read(request, end, Form::MSetEx)?;
-    let expiry = options.expiry(request, "msetex")?;
+    let expiry = view.clock_offset.expiry_to_cluster(options.expiry(request, "msetex")?);
     put_all(pairs_at(request, 2..end, view.max_value_bytes())?, expiry, options.condition(), view, output)
 }
 

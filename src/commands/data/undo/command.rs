@@ -8,7 +8,7 @@ use super::offer::{Conflict, Offer, Verdict, VictimRequest};
 use crate::commands::data::dump;
 use crate::commands::protocol::{Failure, Output, Request};
 use crate::commands::spec::{Family, row};
-use crate::model::{Expiry, Key, Kind, Level};
+use crate::model::{ClockOffset, Expiry, Key, Kind, Level};
 use crate::store::{Entry, Rights, Stream, View};
 
 #[rustfmt::skip]
@@ -100,7 +100,7 @@ fn old_entry(
     let value = match copy {
         Some(copy) => view.peek(copy)?.ok_or(MISMATCH)?.value.clone(),
         None => {
-            let mut value = dump::decode(payload, view)?;
+            let mut value = dump::decode(payload, ClockOffset::default(), view)?;
             dump::complete_stream(&mut value, None, view)?;
             value
         }

@@ -49,7 +49,7 @@ pub(super) fn merge(
         }
     }
     if old.kind() == Kind::Stream {
-        let joint = join_streams(&Stream::new(old.clone()), &Stream::new(live), view.now());
+        let joint = join_streams(&Stream::new(old.clone()), &Stream::new(live), view);
         view.edit(key, Kind::Stream, Edit::Put(joint))?;
     }
     Ok(())
@@ -78,7 +78,8 @@ fn add(
 }
 
 /// The header and the groups of both streams together. All old entries precede the live ones.
-fn join_streams(old: &Stream, live: &Stream, now: Timestamp) -> Elements {
+fn join_streams(old: &Stream, live: &Stream, view: &View<'_>) -> Elements {
+    let now = view.now();
     let [first, second] = [old, live].map(Stream::header);
     let header = StreamHeader {
         last_id: first.last_id.max(second.last_id),
@@ -98,7 +99,8 @@ fn join_streams(old: &Stream, live: &Stream, now: Timestamp) -> Elements {
             elements.push((Section::consumers(name).with_name(CONSUMER), consumer.encode()));
         }
         for id in passed.filter(|id| old.pending(name, None, *id..=*id).len() == 0) {
-            let delivery = Delivery { at: Timestamp(id.millis()).min(now), count: 0 };
+            let delivery =
+                Delivery { at: view.clock_offset.to_cluster(Timestamp(id.millis())).min(now), count: 0 };
             elements.push((Section::pending(name).with_id(id), delivery.encode(CONSUMER)));
             elements.push((Section::owned(name, CONSUMER).with_id(id), Vec::new()));
         }

@@ -106,6 +106,9 @@ pub(crate) struct Append {
     /// The follower holds a read lease, so it should send a receipt before it syncs. From level 6 on.
     #[prost(bool, tag = "7")]
     pub(crate) wants_receipt: bool,
+    /// The wall clocks of the voters minus cluster time. An older version neither sends nor reads it.
+    #[prost(sint64, optional, tag = "8")]
+    pub(crate) clock_offset_ms: Option<i64>,
 }
 
 /// The answer to an [`Append`]: the last entry that is stored and matches, or the reason of a refusal.

@@ -87,7 +87,7 @@ impl Backups {
         let mut delay = TICK;
         loop {
             sleep(delay).await;
-            let term = self.node.leading_term().filter(|_| prefix.status().is_due(self.node.now()));
+            let term = self.node.leading_term().filter(|_| prefix.status().is_due(self.node.wall_time()));
             let deposed = async {
                 while term.is_some() && self.node.leading_term() == term {
                     sleep(TICK).await;

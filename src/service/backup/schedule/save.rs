@@ -28,7 +28,7 @@ impl Backups {
     /// Dropping the future aborts the upload.
     pub(super) async fn save(&self, prefix: &Arc<Prefix>) -> io::Result<()> {
         let owner = prefix.with(|prefix, folder| prefix.update(folder, |_| {})).await?;
-        let now = self.node.now();
+        let now = self.node.wall_time();
         // The previous leader may have saved since the last look.
         if !prefix.status().is_due(now) {
             return Ok(());

@@ -153,7 +153,10 @@ impl Executor {
         watched: &[Check],
         draft: Draft,
     ) -> Result<Option<bool>, Error> {
-        let (checks, commands) = draft.view.into_commands();
+        let offset = draft.view.clock_offset;
+        let (checks, mut commands) = draft.view.into_commands();
+        // A write takes its deadlines by the wall clock.
+        offset.reversed().commands_to_cluster(&mut commands);
         self.counters.wanted(&commands);
         let transaction = Transaction {
             mode: Mode::All,
