@@ -3,8 +3,6 @@
 use std::fmt;
 use std::ops::Range;
 
-use super::time::Timestamp;
-
 /// The times that a clock which is set can show, in microseconds: the years 2001 to 2223. They are below 2^53, so a client
 /// that reads a version as a double gets all its digits.
 const PLAUSIBLE_TIMES_US: Range<u64> = 1_000_000_000_000_000..8_000_000_000_000_000;
@@ -22,12 +20,12 @@ impl Version {
     /// The result of [`Version::restore_step`] if the clock is not set, or is behind the revision.
     pub(crate) const FALLBACK_STEP: u64 = 1 << 32;
 
-    /// The number that a restore at `now` adds to this revision, to get above every version that a client may still hold.
+    /// The number that a restore at this Unix time adds to this revision, to get above every version that a client may still hold.
     ///
     /// A backup cannot tell how far earlier restores of it have counted. So the revision rises to the time in microseconds,
     /// which counts faster than a store. It rises no further, because the next restore must pass it.
-    pub(crate) fn restore_step(self, now: Timestamp) -> u64 {
-        let now_us = now.0.saturating_mul(1_000);
+    pub(crate) fn restore_step(self, now_ms: u64) -> u64 {
+        let now_us = now_ms.saturating_mul(1_000);
         if PLAUSIBLE_TIMES_US.contains(&now_us) && now_us > self.0 {
             now_us - self.0
         } else {

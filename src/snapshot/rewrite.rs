@@ -190,7 +190,7 @@ impl Rewrite {
         for (section, _) in &chosen {
             highest = archive.reader(section)?.header().globals.revision.max(highest);
         }
-        let revisions = Version(highest).restore_step(change.at);
+        let revisions = Version(highest).restore_step(change.at.0);
         let (mut sources, mut all) = (Vec::new(), Vec::new());
         for (section, state) in chosen {
             let reader = archive.reader(section)?;

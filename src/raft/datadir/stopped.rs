@@ -128,7 +128,7 @@ impl StoppedNode {
     pub(crate) fn write_seed(&self, store: Store, at: Timestamp, is_chosen: bool) -> Result<Seed, OpenError> {
         let directory = &self.directory;
         let mut version = DataVersion::of(&store);
-        version.revision += Version(version.revision).restore_step(at);
+        version.revision += Version(version.revision).restore_step(at.0);
         Seed::remove(directory.disk().as_ref(), directory.root())?;
         let folder = Folder::open(Arc::clone(directory.disk()), &directory.root().join(SEED_FOLDER))?;
         let file = Replay::of_store(store).save(directory, 1, &folder)?;

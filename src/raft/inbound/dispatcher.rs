@@ -70,13 +70,8 @@ pub(crate) struct MemberHandles {
 
 impl Dispatcher {
     pub(crate) fn new(bootstrap: Arc<BootstrapState>) -> Dispatcher {
-        Dispatcher {
-            bootstrap,
-            handles: OnceLock::new(),
-            shards: OnceLock::new(),
-            missed_calls: MissedCalls::default(),
-            refused: Mutex::default(),
-        }
+        let (handles, shards, missed_calls, refused) = Default::default();
+        Dispatcher { bootstrap, handles, shards, missed_calls, refused }
     }
 
     /// Starts to answer as a member.

@@ -212,7 +212,7 @@ impl Moves {
         let (id, cluster) = (theirs.id, u128::from(status.cluster));
         self.shards.learn(&theirs.catalog, theirs.is_move_done(), false);
         let highest = self.survey(id, cluster, is_forced).await?.max(status.revision);
-        let revision = highest + Version(highest).restore_step(self.node.now());
+        let revision = highest + Version(highest).restore_step(self.node.now().0);
         let map = self.shards.known().ok_or(Error::Internal)?;
         if map.stored.shard(id).is_none() {
             return conflict(format!(
