@@ -122,6 +122,23 @@ fn every_node_shows_and_kills_the_clients_of_all_nodes() {
     workers.iter_mut().for_each(|worker| assert_eq!(worker.rest(), b""));
 }
 
+/// Goal: after the reply to a pause, no node takes a write. The end of the pause reaches all nodes too.
+#[test]
+fn a_pause_holds_the_writers_of_all_nodes() {
+    let (_places, mut nodes) = start();
+    let [mut writer, mut admin] = [0, 1].map(|n| Link::to_node(&mut nodes[n]));
+    admin.check(&[("CLIENT PAUSE 600000 WRITE", "OK")]);
+    writer.begin(&["SET a 1"]);
+    // Each of these reads waits for a pause of its own, while the write would run.
+    (0..20).for_each(|_| admin.check(&[("CLIENT PAUSE 20 ALL", "OK"), ("GET a", "nil")]));
+    admin.check(&[("CLIENT UNPAUSE", "OK")]);
+    assert_eq!(writer.text(), "OK");
+    let lost = nodes.pop().unwrap();
+    let error = format!("-ERR node {} has not confirmed", id(&lost));
+    lost.kill();
+    admin.check(&[("CLIENT PAUSE 1", &error)]);
+}
+
 /// Goal: both commands name a member that does not respond, unless they are not meant for it.
 #[test]
 fn a_lost_member_is_no_silent_success() {

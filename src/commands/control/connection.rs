@@ -37,7 +37,7 @@ pub(crate) const COMMANDS: Family = Family::new("connection", &[
     row("client|no-touch", 3, "<ON | OFF>", "7.2.0", "noscript loading stale connection")
         .summary("Controls whether this connection's reads affect the LRU order").control(Control::ClientNoTouch),
     row("client|pause", -3, "timeout [WRITE | ALL]", "2.9.50", "admin noscript loading stale connection")
-        .summary("Suspends command processing on this node").control(Control::ClientPause),
+        .summary("Suspends the commands of Redis clients in this shard").control(Control::ClientPause),
     row("client|reply", 3, "<ON | OFF | SKIP>", "3.2.0", "noscript loading stale connection")
         .summary("Turns replies on or off").control(Control::ClientReply),
     row("client|setinfo", 4, "<LIB-NAME libname | LIB-VER libver>", "7.2.0", "noscript loading stale connection never_waits")

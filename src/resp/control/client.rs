@@ -1,7 +1,6 @@
 //! CLIENT: the settings of connections.
 
 use std::sync::atomic::Ordering::Relaxed;
-use std::time::Duration;
 
 use super::connection::{checked, ok};
 use crate::boxed::boxed;
@@ -127,24 +126,4 @@ pub(super) fn reply(
         () => return Err(Failure::SYNTAX),
     };
     Ok(())
-}
-
-pub(super) fn pause(session: &Session, request: &Request<'_>, output: &mut Output) -> Result<(), Failure> {
-    let only_writes = match request.len() {
-        3 => false,
-        4 if request.is(3, "WRITE") => true,
-        4 if request.is(3, "ALL") => false,
-        4 => return Err(Failure::of("ERR CLIENT PAUSE mode must be WRITE or ALL")),
-        _ => return Err(Failure::usage(request)),
-    };
-    let timeout =
-        request.integer(2).map_err(|_| Failure::of("ERR timeout is not an integer or out of range"))?;
-    let millis = u64::try_from(timeout).map_err(|_| Failure::of("ERR timeout is negative"))?;
-    session.shared.pause.begin(Duration::from_millis(millis.min(u64::from(u32::MAX))), only_writes);
-    ok(output)
-}
-
-pub(super) fn unpause(session: &Session, output: &mut Output) -> Result<(), Failure> {
-    session.shared.pause.end();
-    ok(output)
 }

@@ -1,7 +1,7 @@
 //! Runs commands that are no functions of keys and values.
 
 use super::cluster::{map, members, sentinel, wait};
-use super::operator::{connections, monitor};
+use super::operator::{connections, monitor, pause};
 use super::{
     acl, client, configuration, connection, info, keyspace, login, persistence, pubsub, server, tracking,
 };
@@ -35,6 +35,9 @@ pub(crate) async fn run(
             Control::ClientEviction => return client::eviction(session, &request, output).await,
             Control::ClientKill => return connections::kill(session, &request, output).await,
             Control::ClientList => return connections::list(session, &request, output).await,
+            Control::ClientPause | Control::ClientUnpause => {
+                return pause::run(session, &request, output).await;
+            }
             Control::ClientUnblock => return connections::unblock(session, &request, output).await,
             Control::ClientTracking => return tracking::switch(session, &request, output).await,
             Control::ClusterShards => return members::shards(session, output).await,
@@ -81,12 +84,10 @@ fn on_connection(
         Control::ClientInfo => client::info(session, output),
         Control::ClientNoEvict => client::no_evict(session, request, output),
         Control::ClientNoTouch => client::no_touch(session, request, output),
-        Control::ClientPause => client::pause(session, request, output),
         Control::ClientReply => client::reply(session, request, output),
         Control::ClientSetinfo => client::set_info(session, request, output),
         Control::ClientSetname => client::set_name(session, request, output),
         Control::ClientTrackinginfo => tracking::info(session, output),
-        Control::ClientUnpause => client::unpause(session, output),
         Control::Replicaof => persistence::replicate(request, output),
         Control::Replconf => persistence::prepare_sync(session, request, output),
         Control::Time => server::time(session, output),

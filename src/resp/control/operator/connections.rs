@@ -6,6 +6,7 @@
 use bytes::Bytes;
 
 use super::filter::{Filters, Usage};
+use super::pause;
 use crate::boxed::boxed;
 use crate::commands::{Failure, Output, Request, Requests};
 use crate::resp::control::connection::ok;
@@ -92,7 +93,11 @@ pub(crate) async fn kill(
 /// Runs the command of another member's client.
 pub(crate) fn answer_member(shared: &Shared, command: &[Bytes]) -> Option<ClientsReply> {
     let requests = Requests::of(&command.iter().map(Bytes::as_ref).collect::<Vec<_>>());
-    Some(run_here(shared, None, &requests.iter().next()?).ok()?.reply)
+    let request = requests.iter().next()?;
+    if request.is(1, "PAUSE") || request.is(1, "UNPAUSE") {
+        return pause::run_here(shared, &request).ok().map(|()| ClientsReply::default());
+    }
+    Some(run_here(shared, None, &request).ok()?.reply)
 }
 
 async fn run(session: &Session, request: &Request<'_>) -> Result<Outcome, Failure> {

@@ -3,3 +3,4 @@
 pub(super) mod connections;
 mod filter;
 pub(super) mod monitor;
+pub(super) mod pause;
