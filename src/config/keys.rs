@@ -352,12 +352,12 @@ const AFTER_STORE: &[Key] = &[
     key(
         "snapshot.undo_window_s",
         "0",
-        "Keep snapshots and WAL so that `kvorum undo` reaches back this long, within 1/4 of the disk; with 0 it reaches the older of two snapshots",
+        "Keep snapshots and WAL so that `kvorum undo` reaches back this long, within 1/4 of the disk; with 0 it reaches the older of two snapshots, and a flush of the last hour",
     ),
     key(
         "snapshot.undo_max_bytes",
         "0",
-        "Maximum size of the snapshots and WAL of that window; 0 means no further limit",
+        "Maximum size of the snapshots and WAL of that window and of recent flushes; 0 means no further limit",
     ),
     key("backup.url", "", "Prefix for scheduled backups: `s3://BUCKET/PREFIX` or `file:///PATH`"),
     key("backup.interval_s", "3600", "Upload a backup after this long, if anything changed"),
