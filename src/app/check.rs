@@ -11,7 +11,7 @@ use std::sync::Arc;
 use rustix::fs::{Access, access};
 
 use super::first_admin::FirstAdmin;
-use super::follow::read_settings;
+use super::settings_file::read_settings;
 use crate::clock::SystemClock;
 use crate::config::SettingsFile;
 use crate::config::{Config, Loaded, read_users};

@@ -29,6 +29,7 @@ mod redis;
 mod reload;
 mod retry;
 mod serve;
+mod settings_file;
 mod setup;
 mod stop;
 mod store_changes;

@@ -2,17 +2,14 @@
 
 use std::fmt;
 
-use config::Value;
 use serde::de::{DeserializeSeed, Error, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 
-use super::load::Loaded;
-use super::origin::Origin;
 use super::size::Size;
 use super::strict::{list, whole};
 use crate::model::{
-    Assignment, EvictionRules, Notifications, Policy, Prefixes, RegistryChange, SETTINGS, Setting,
-    SettingType, SettingValue, Settings, SettingsChange, Storage,
+    EvictionRules, Notifications, Policy, Prefixes, RegistryChange, SETTINGS, Setting, SettingType,
+    SettingValue, Settings, SettingsChange,
 };
 
 /// The checked settings of a new cluster.
@@ -21,39 +18,6 @@ pub(super) struct Store {
     pub(super) settings: Settings,
     pub(super) policy: Policy,
     pub(super) registry: Vec<RegistryChange>,
-}
-
-/// The values of the section that a file, a variable or a flag gives.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct StoreValues {
-    pub(crate) assignments: Vec<Assignment>,
-    /// The text of `store.eviction_rules`.
-    pub(crate) rules: Option<String>,
-}
-
-impl StoreValues {
-    pub(crate) fn of(loaded: &Loaded) -> StoreValues {
-        let given = |key: &str| {
-            let found = loaded.settings.iter().find(|setting| setting.key.name == key)?;
-            (found.origin != Origin::Default).then(|| found.value.clone())
-        };
-        let value = |setting: &'static Setting| {
-            let text = match setting.storage {
-                // `redeliver_pops` stands in place of the prefixes, also if it is off already.
-                Storage::RedeliveryPrefixes => {
-                    given(setting.seed?.key).or(given("store.redeliver_pops").map(|_| String::new()))
-                }
-                _ => given(setting.seed?.key),
-            };
-            let value =
-                ValueOf(setting).deserialize(Value::from(text?)).expect("`load` has read the same value");
-            (value != SettingValue::Unset).then_some((setting, value))
-        };
-        StoreValues {
-            assignments: SETTINGS.iter().filter_map(value).collect(),
-            rules: given("store.eviction_rules"),
-        }
-    }
 }
 
 impl<'de> Deserialize<'de> for Store {

@@ -64,7 +64,7 @@ pub(crate) use message::{Message, Notifications, Scope, Signal};
 pub(crate) use mutation::{Base, Edit, Element, Mutation, Patch, Premises, Round};
 pub use outcome::{FailedCheck, Outcome, Reason};
 pub(crate) use parameters::Parameter;
-pub(crate) use policy::Policy;
+pub(crate) use policy::{Policy, StoreLimits};
 pub(crate) use pops::{HeldPop, PopId, Receipts};
 pub(crate) use prefixes::Prefixes;
 pub use query::{Answer, Found, Item, Page, Query};
@@ -74,7 +74,6 @@ pub(crate) use scope::KeyScope;
 pub(crate) use setting_table::{
     Assignment, MAX_VOTERS, SETTINGS, Setting, SettingType, SettingValue, Storage,
 };
-pub(crate) use settings::StoreLimits;
 pub use settings::{Eviction, Settings, SettingsChange, UnknownEviction};
 pub use shard::ShardChange;
 pub(crate) use shard::{

@@ -21,6 +21,14 @@ pub(crate) enum Policy {
     Random = 7,
 }
 
+/// The settings of a shard that decide about evictions. 0 is no limit.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct StoreLimits {
+    pub(crate) max_bytes: u64,
+    pub(crate) max_keys: u64,
+    pub(crate) policy: Policy,
+}
+
 impl Policy {
     pub(crate) const ALL: [Policy; 8] = [
         Policy::Lru,

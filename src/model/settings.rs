@@ -3,7 +3,6 @@
 use std::fmt;
 use std::str::FromStr;
 
-use super::Policy;
 use super::limits::DEFAULT_MAX_VALUE_BYTES;
 
 /// The choice of the entry that makes room when the store is full.
@@ -87,14 +86,6 @@ impl Default for Settings {
             voters: 0,
         }
     }
-}
-
-/// The settings of a shard that decide about evictions. 0 is no limit.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct StoreLimits {
-    pub(crate) max_bytes: u64,
-    pub(crate) max_keys: u64,
-    pub(crate) policy: Policy,
 }
 
 /// New values for settings; `None` changes nothing.

@@ -8,4 +8,3 @@ mod password;
 mod settings;
 
 pub(super) use files::Followed;
-pub(super) use settings::{await_valid_settings, read_settings};

@@ -7,23 +7,19 @@
 //!   applied the limits of this file before, in this process or under the same StatefulSet.
 //! * The change costs keys that are about to move to further shards.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::Duration;
-
-use tokio::time::sleep;
 
 use crate::app::due_flags::{Record, has_changed, record as record_of, split_due};
 use crate::app::open::Opened;
 use crate::app::retry::{await_quorum, settle_briefly};
-use crate::boxed::spawn_blocking;
+use crate::app::settings_file::read;
 use crate::config::{Config, SettingsFile};
 use crate::disk::Real;
 use crate::kubernetes::{ApiServer, Pod};
 use crate::model::{Assignment, Policy, Principal, SETTINGS, SettingsChange, Storage, sha1_hex};
 use crate::raft::Node;
 use crate::service::Kv;
-use crate::text;
 
 /// The key of the record for the checksum of the file that a new node has found.
 const FIRST_FILE: &str = "first-file";
@@ -34,9 +30,6 @@ const STATEFUL_SET: &str = "stateful-set";
 /// The keys of the record for the policy, and for the path of a file that names none.
 const POLICY: &str = "eviction";
 const NO_POLICY: &str = "file-without-policy";
-
-/// How often a first start reads an invalid file again.
-const RETRY_DELAY: Duration = Duration::from_secs(1);
 
 const KEEP_KEYS_ADVICE: &str = "give the settings that the cluster has, or remove keep_keys; with Helm, set the values \
                                 `store.*` or settingsJob.allowEviction=true";
@@ -53,28 +46,6 @@ pub(super) struct FollowedSettings {
     is_upgrade: bool,
     api: Option<(ApiServer, Pod)>,
     stateful_set: Option<String>,
-}
-
-/// Blocks.
-pub(in crate::app) fn read_settings(path: &Path) -> Result<Vec<u8>, String> {
-    text::read(&Real, path).map_err(|error| format!("{}: {error}", path.display()))
-}
-
-/// Waits until the file is valid. A first start does that before it creates anything, so a restart waits again.
-pub(in crate::app) async fn await_valid_settings(path: &Path) {
-    let mut logged = None;
-    while let Err(error) = read(path).await.and_then(|contents| SettingsFile::parse(path, &contents)) {
-        if logged.as_ref() != Some(&error) {
-            tracing::error!(error, "this node does not start until cluster.settings_file is valid");
-        }
-        logged = Some(error);
-        sleep(RETRY_DELAY).await;
-    }
-}
-
-async fn read(path: &Path) -> Result<Vec<u8>, String> {
-    let path = path.to_owned();
-    spawn_blocking(move || read_settings(&path)).await.map_err(|panic| panic.to_string())?
 }
 
 impl FollowedSettings {
