@@ -194,15 +194,16 @@ impl Candidate {
         self.turn() == Some(Turn::Marker)
     }
 
-    /// The whole value.
-    pub(super) fn payload(&self) -> Vec<u8> {
-        match self.entry.collection() {
+    /// The whole value, for a clock that is ahead of cluster time by `offset`.
+    pub(super) fn payload(&self, offset: ClockOffset) -> Vec<u8> {
+        let entry = self.entry.clone().shifted(offset);
+        match entry.collection() {
             Some(all) => payload::encode_piece(&Piece {
                 kind: all.kind(),
                 elements: Elements::from_pairs(all.iter()),
                 deadlines: Elements::from_pairs(all.deadline_pairs()),
             }),
-            None => payload::encode(&self.entry.value),
+            None => payload::encode(&entry.value),
         }
     }
 }

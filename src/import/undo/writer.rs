@@ -12,6 +12,7 @@ use crate::client::{Cmd, Value, cmd};
 use crate::import::error::Error;
 use crate::import::server::layout::Layout;
 use crate::import::server::write;
+use crate::model::ClockOffset;
 use crate::rdb::{self, Head, Item, payload};
 use crate::store::UNDO_RECORD_COST;
 
@@ -49,7 +50,8 @@ impl Writer<'_> {
         let ids = Vec::from_iter(batch.iter().map(|candidate| candidate.turn().map(|_| CopyId::random())));
         let writes = Vec::from_iter(batch.iter().zip(&ids).map(|(candidate, id)| match id {
             Some(id) => {
-                Write::of(candidate, self.restore(candidate, *id, &candidate.payload()).arg("REPLACE").take())
+                let payload = candidate.payload(self.old.options.clock_offset);
+                Write::of(candidate, self.restore(candidate, *id, &payload).arg("REPLACE").take())
             }
             None => self.direct(candidate),
         }));
@@ -213,7 +215,7 @@ impl Writer<'_> {
     }
 
     fn direct(&self, candidate: &Candidate) -> Write {
-        Write::of(candidate, self.old.command(candidate, &candidate.payload()))
+        Write::of(candidate, self.old.command(candidate, &candidate.payload(ClockOffset::default())))
     }
 
     fn restore(&self, candidate: &Candidate, id: CopyId, payload: &[u8]) -> Cmd {
