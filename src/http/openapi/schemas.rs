@@ -9,7 +9,7 @@ use crate::model::limits::{MAX_DEADLINE_MS, MAX_KEY_BYTES, MAX_RULE_PREFIX_BYTES
 use crate::model::{Database, Policy, Setting, SettingType, SettingValue};
 
 /// Fields of answers that may be null.
-const NULLABLE: [(&str, &str); 35] = [
+const NULLABLE: [(&str, &str); 36] = [
     ("Analysis", "cursor"),
     ("CommandResult", "result"),
     ("Credential", "ends_at"),
@@ -24,6 +24,7 @@ const NULLABLE: [(&str, &str); 35] = [
     ("Wal", "first_index"),
     ("Wal", "last_index"),
     ("Raft", "leader"),
+    ("Raft", "voters_clock_offset_ms"),
     ("Page", "cursor"),
     ("PrefixDeleted", "cursor"),
     ("Cluster", "leader"),
