@@ -1,8 +1,8 @@
 //! WATCH on a missing key, where the node of the client lags, the leader changes, or the key changes its shard.
 
-use crate::harness::cluster::{Cluster, leader_of, serves, settled};
+use crate::harness::cluster::{leader_of, serves, settled};
 use crate::harness::link::Link;
-use crate::harness::shards::{add, pair, places, rebalance, remove};
+use crate::harness::shards::{add, column, pair, places, rebalance, remove};
 
 fn exec(link: &mut Link) -> String {
     link.calls(&["MULTI", "SET {a}balance 1", "EXEC"]).remove(2)
@@ -15,7 +15,7 @@ fn visit(link: &mut Link) {
 /// Goal: the leader finds a removal that the follower has not applied yet. One of two followers gets its entries late.
 #[test]
 fn the_leader_checks_what_a_follower_has_not_applied() {
-    let places = Cluster::of(3, 3);
+    let places = places(3);
     let mut nodes = places.start_all();
     settled(&nodes[0], 3, 3);
     let leader = leader_of(&nodes);
@@ -32,7 +32,7 @@ fn the_leader_checks_what_a_follower_has_not_applied() {
 
 #[test]
 fn a_new_leader_tells_a_visit_from_none() {
-    let places = Cluster::of(3, 3);
+    let places = places(3);
     let mut nodes = places.start_all();
     settled(&nodes[0], 3, 3);
     let mut leader = nodes.remove(leader_of(&nodes));
@@ -67,8 +67,8 @@ fn a_move_hides_no_visit() {
     returned.check(&[("WATCH {a}lock", "OK")]);
     let third = places(1);
     let _node = third.start(0);
-    let id = add(&nodes[0], &third)["shards"][1]["id"].as_u64().expect("an id");
-    rebalance(&nodes[0]);
+    add(&nodes[0], &third);
+    let id = column(&rebalance(&nodes[0]), "id")[1];
     visit(&mut other);
     remove(&nodes[0], id);
     assert_eq!(exec(&mut returned), "nil");
