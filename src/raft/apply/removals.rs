@@ -136,6 +136,13 @@ impl Default for Removals {
 }
 
 impl Removals {
+    /// An empty table for a store that has applied the entries up to `index`.
+    pub(super) fn after(index: u64) -> Removals {
+        let removals = Removals::default();
+        removals.skip_to(index);
+        removals
+    }
+
     /// Limits the memory of the table. Call it before the first removal.
     pub(crate) fn fit(&self, max_bytes: u64) {
         let sets = (max_bytes as usize / size_of::<[Option<Record>; WAYS]>()).clamp(1, SETS);
@@ -219,7 +226,8 @@ impl Removals {
     }
 
     /// Notes the keys that the entry at `index` takes over from other shards, where they may have come and gone.
-    pub(super) fn note_arrivals(&self, old: &ShardState, new: &ShardState, index: u64) {
+    pub(super) fn note_arrivals(&self, old: Option<&ShardState>, new: Option<&ShardState>, index: u64) {
+        let Some((old, new)) = old.zip(new) else { return };
         if old.catalog.rules != new.catalog.rules {
             self.skip_to(index);
         }

@@ -138,8 +138,6 @@ impl Replica {
         let has_users = AtomicBool::new(!store.accounts().is_empty());
         let max_value_bytes = AtomicU64::new(store.settings().max_value_bytes);
         let readings = Readings::of(&store);
-        let removals = Arc::<Removals>::default();
-        removals.skip_to(last_index);
         let (shard, is_sharded) =
             (watch::Sender::new(store.shard().cloned()), store.shard().is_some().into());
         let (store, applied) = (RwLock::new(store), Mutex::new(applied));
@@ -153,7 +151,7 @@ impl Replica {
             foreign: ForeignWrites::default(),
             joined_index: AtomicU64::new(0),
             staging: Staging::default(),
-            removals,
+            removals: Arc::new(Removals::after(last_index)),
             blocked: Arc::default(),
             stream_ends: Arc::default(),
             feed: Arc::new(Feed::new(last_index)),
@@ -431,9 +429,7 @@ impl Replica {
             if is_joining(store.shard()) && !is_joining(old.as_ref()) {
                 self.joined_index.store(self.begun_index(), Ordering::Release);
             }
-            if let Some((old, new)) = old.as_ref().zip(store.shard()) {
-                self.removals.note_arrivals(old, new, self.begun_index());
-            }
+            self.removals.note_arrivals(old.as_deref(), store.shard().map(Arc::as_ref), self.begun_index());
             self.is_sharded.store(store.shard().is_some(), Ordering::Release);
         }
         self.max_value_bytes.store(store.settings().max_value_bytes, Ordering::Release);
