@@ -164,7 +164,7 @@ fn a_node_tells_an_upgrade_from_a_reinstall() {
     variables.push(("KUBERNETES_SERVICE_HOST", "127.0.0.1".to_owned()));
     variables.push(("KUBERNETES_SERVICE_PORT", port.to_string()));
     let start = |max_keys: u64| {
-        places.write(0, "settings", &format!("keep_keys = true\nmax_keys = {max_keys}"));
+        places.write(0, "settings", &format!("keep_keys = true\neviction = 'lru'\nmax_keys = {max_keys}"));
         let node = places.0.try_begin_with(0, &variables).join().expect("no panic").expect("it starts");
         await_ready(&node);
         node
