@@ -7,9 +7,7 @@ use openraft::RaftMetrics;
 use openraft::async_runtime::WatchReceiver;
 use tokio::time::{Instant, timeout_at};
 
-use super::backup::Backup;
 use super::group::Group;
-use super::maintenance::SECOND;
 use crate::boxed::spawn_blocking;
 use crate::clock::Stopwatch;
 use crate::raft::AdminError;
@@ -147,35 +145,6 @@ impl Group {
         Ok(taken)
     }
 
-    /// Takes a snapshot for a download. Waits if another one is under way.
-    pub(super) async fn backup(&self) -> Result<Backup, AdminError> {
-        let slot = self.host.backup_slots.try_acquire().ok_or(AdminError::Busy)?;
-        let stopwatch = Stopwatch::start();
-        self.catch_up_time().await;
-        let (snapshot, sending) =
-            self.snapshots.take_to_send(self.snapshots.permit().await?, &self.replica).await?;
-        let taken = Taken::of(&sending, stopwatch.elapsed());
-        self.adopt(&snapshot, stopwatch).await?;
-        Ok(Backup::new(taken, sending, slot))
-    }
-
-    /// Brings the time in the store up to now, with an empty entry. Otherwise that time is the time of the
-    /// last entry, which may be long ago, and a restore could not compute how long the keys have left. If no
-    /// entry comes in time, the backup keeps the older time: that is better than no backup.
-    async fn catch_up_time(&self) {
-        let now = self.time.now();
-        let is_behind = now.millis_since(self.replica.now()) > SECOND.as_millis() as u64;
-        if is_behind && self.replica.read().next_deadline().is_some() {
-            self.batcher.tick();
-            let caught_up = self.replica.wait_until(|replica| replica.now() >= now);
-            if timeout_at(Instant::now() + SECOND, caught_up).await.is_err() {
-                tracing::info!(
-                    "the backup has the timestamp of the last entry: a new entry was not committed in time"
-                );
-            }
-        }
-    }
-
     /// Waits until the committer knows the newest snapshot, which ends at `index`. It purges no further than that. Returns
     /// whether the snapshot was new to it.
     pub(super) async fn announce_snapshot(&self, index: u64) -> Result<bool, AdminError> {
@@ -203,7 +172,7 @@ impl Group {
     }
 
     /// Lets openraft adopt the newest snapshot.
-    async fn adopt(&self, snapshot: &Snapshot, stopwatch: Stopwatch) -> Result<(), AdminError> {
+    pub(super) async fn adopt(&self, snapshot: &Snapshot, stopwatch: Stopwatch) -> Result<(), AdminError> {
         let index = snapshot.meta.last_log_id.map_or(0, |id| id.index);
         if !self.announce_snapshot(index).await? {
             return Ok(());

@@ -2,11 +2,16 @@
 
 use std::io;
 
-use tokio::time::{Duration, Instant, sleep};
+use tokio::time::{Duration, Instant, sleep, timeout_at};
 
+use super::backup::Backup;
 use super::group::Group;
 use super::handle::Node;
+use super::maintenance::SECOND;
+use crate::clock::Stopwatch;
 use crate::model::ClockOffset;
+use crate::raft::AdminError;
+use crate::raft::status::Taken;
 use crate::sizing::snapshot_space_bytes;
 use crate::snapshot::{DataVersion, LiveContents};
 
@@ -65,5 +70,36 @@ impl Dumps<'_> {
         let reserved_bytes =
             self.group.host.ballast.bytes().unwrap_or(0) + self.group.snapshots.older_bytes();
         self.group.host.wal.needed_bytes() + snapshot_space_bytes(store_bytes).saturating_sub(reserved_bytes)
+    }
+}
+
+impl Group {
+    /// Takes a snapshot for a download. Waits if another one is under way.
+    pub(super) async fn backup(&self) -> Result<Backup, AdminError> {
+        let slot = self.host.backup_slots.try_acquire().ok_or(AdminError::Busy)?;
+        let stopwatch = Stopwatch::start();
+        self.catch_up_time().await;
+        let (snapshot, sending) =
+            self.snapshots.take_to_send(self.snapshots.permit().await?, &self.replica).await?;
+        let taken = Taken::of(&sending, stopwatch.elapsed());
+        self.adopt(&snapshot, stopwatch).await?;
+        Ok(Backup::new(taken, sending, slot))
+    }
+
+    /// Brings the time in the store up to now, with an empty entry. Otherwise that time is the time of the
+    /// last entry, which may be long ago, and a restore could not compute how long the keys have left. If no
+    /// entry comes in time, the backup keeps the older time: that is better than no backup.
+    async fn catch_up_time(&self) {
+        let now = self.time.now();
+        let is_behind = now.millis_since(self.replica.now()) > SECOND.as_millis() as u64;
+        if is_behind && self.replica.read().next_deadline().is_some() {
+            self.batcher.tick();
+            let caught_up = self.replica.wait_until(|replica| replica.now() >= now);
+            if timeout_at(Instant::now() + SECOND, caught_up).await.is_err() {
+                tracing::info!(
+                    "the backup has the timestamp of the last entry: a new entry was not committed in time"
+                );
+            }
+        }
     }
 }
