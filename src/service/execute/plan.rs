@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 use std::pin::pin;
 use std::sync::Arc;
+use std::vec;
 
 use super::executor::{Executor, max_value_bytes};
 use super::job::Job;
@@ -250,14 +251,14 @@ impl Executor {
         // A leader that lacks memory rejects a transaction as a whole, though its deletes could run alone.
         let may_split = is_unit || !plan.commands.iter().all(Command::stores_value);
         let (mode, principal) = (if is_unit { Mode::Multi } else { Mode::Each }, terms.principal);
-        let (mut commands, mut total) = (plan.commands, empty_reply());
+        let (mut left, mut total) = (plan.commands.into_iter(), empty_reply());
         let mut reads = positioned(plan.queries, plan.before).peekable();
         self.failover.wait_for_leader(context).await?;
-        while !commands.is_empty() {
-            let rest = commands.split_off(if is_unit { commands.len() } else { fitting(&commands) });
+        while !left.as_slice().is_empty() {
+            let commands = next_transaction(&mut left, is_unit);
             let (start, mut own_reads) = (total.outcomes.len(), Vec::new());
             while let Some((before, query)) =
-                reads.next_if(|(before, _)| *before < start + commands.len() || rest.is_empty())
+                reads.next_if(|(before, _)| *before < start + commands.len() || left.as_slice().is_empty())
             {
                 own_reads.push((before - start, query));
             }
@@ -274,10 +275,11 @@ impl Executor {
             // After an error of a later transaction, the first ones have run.
             let mut reply = reply.map_err(|error| if start > 0 { Error::UnknownOutcome } else { error })?;
             if start > 0 {
-                reply.answers.splice(..0, total.answers);
-                reply.outcomes.splice(..0, total.outcomes);
+                total.answers.append(&mut reply.answers);
+                total.outcomes.append(&mut reply.outcomes);
+                (reply.answers, reply.outcomes) = (total.answers, total.outcomes);
             }
-            (total, commands) = (reply, rest);
+            total = reply;
         }
         if is_counted {
             total.answers.iter().for_each(|answer| self.counters.answered(answer));
@@ -326,6 +328,13 @@ pub(crate) fn cover_reads(transaction: &mut Transaction, reads: &[(usize, Query)
     }
 }
 
+/// Takes the commands of the next transaction. The others stay in place, so that no command moves more than once.
+fn next_transaction(left: &mut vec::IntoIter<Command>, is_unit: bool) -> Vec<Command> {
+    let count = if is_unit { left.len() } else { fitting(left.as_slice()) };
+    // The last transaction, which is usually the only one, keeps the memory of the plan.
+    if count == left.len() { std::mem::take(left).collect() } else { left.take(count).collect() }
+}
+
 /// The number of first commands that one transaction takes.
 fn fitting(commands: &[Command]) -> usize {
     let mut bytes = 0;
@@ -344,4 +353,24 @@ fn writes_of(plan: &Plan) -> Counts {
 
 fn empty_reply() -> Reply {
     Reply { outcomes: Vec::new(), answers: Vec::new(), failed_check: None, now: Timestamp(0) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Goal: the work of a long DEL is linear, because no transaction copies the commands after it.
+    #[test]
+    fn a_transaction_leaves_the_later_commands_in_place() {
+        let delete =
+            Command::Delete { key: Key::parse(b"k".to_vec()).unwrap(), condition: Condition::Always };
+        let mut left = vec![delete; 2 * MAX_TRANSACTION_COMMANDS + 1].into_iter();
+        let second = left.as_slice()[MAX_TRANSACTION_COMMANDS..].as_ptr();
+        assert_eq!(next_transaction(&mut left, false).len(), MAX_TRANSACTION_COMMANDS);
+        assert_eq!(left.as_slice().as_ptr(), second);
+        assert_eq!(
+            [(); 3].map(|()| next_transaction(&mut left, false).len()),
+            [MAX_TRANSACTION_COMMANDS, 1, 0]
+        );
+    }
 }
