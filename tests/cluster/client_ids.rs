@@ -1,6 +1,7 @@
 //! Commands that name a client reach it on any node.
 
 use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
 
 use rustix::process::Signal;
 
@@ -157,6 +158,42 @@ fn a_lost_member_is_no_silent_success() {
         format!("-ERR node {lost_id} did not respond, so its clients stay connected; clients killed: 1");
     admin.check(&[(&format!("CLIENT KILL NAME worker {own}"), "1"), ("CLIENT KILL NAME worker", &error)]);
     workers[..2].iter_mut().for_each(|worker| assert_eq!(worker.rest(), b""));
+}
+
+/// Repeats `attempt` until one ends before `timeout`. None does if each waits for that timeout.
+fn ends_before(timeout: Duration, mut attempt: impl FnMut()) {
+    eventually("an attempt ends before the timeout", || {
+        let begun = Instant::now();
+        attempt();
+        (begun.elapsed() < timeout).then_some(())
+    });
+}
+
+/// Goal: a command that has found its client waits for no other member, not even for the short timeout of an absent one.
+#[test]
+fn a_hung_member_delays_no_command_on_an_id() {
+    let (_places, mut nodes) = start();
+    let [leader, a, hung] = &mut nodes[..] else { unreachable!() };
+    let (mut admin, mut worker) = (Link::to_node(leader), Link::to_node(a));
+    let target = worker.number("CLIENT ID");
+    hung.signal(Signal::STOP);
+    let timeout = Duration::from_millis(100);
+    ends_before(timeout, || admin.check(&[(&format!("CLIENT TRACKING ON REDIRECT {target}"), "OK")]));
+    ends_before(timeout, || {
+        assert!(admin.call(&format!("CLIENT LIST ID {target}")).contains(&format!("id={target} ")));
+    });
+}
+
+/// Goal: a request for all members stops waiting for one that the leader knows to be absent, also at a follower.
+#[test]
+fn an_absent_member_is_not_awaited() {
+    let (_places, mut nodes) = start();
+    let remark = format!(" name=node-{}-did-not-respond ", id(&nodes[2]));
+    nodes[2].signal(Signal::STOP);
+    for node in &mut nodes[..2] {
+        let mut admin = Link::to_node(node);
+        ends_before(Duration::from_secs(2), || assert!(admin.call("CLIENT LIST").contains(&remark)));
+    }
 }
 
 /// Goal: a cluster client, which asks each node, sees each connection once.

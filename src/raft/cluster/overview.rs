@@ -5,11 +5,12 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use openraft::async_runtime::WatchReceiver;
-use tokio::time::{Duration, Instant};
+use tokio::time::{Duration, Instant, sleep};
 
 use super::admin::matched;
 use super::latency::{HUNG_DISK, Latencies, Latency};
-use super::membership::{CHANGE_TIMEOUT, Members};
+use super::membership::{CHANGE_TIMEOUT, Members, PRESENCE_TIMEOUT};
+use crate::boxed::boxed;
 use crate::model::{Level, NodeId};
 use crate::raft::apply::{Checkpoint, Difference};
 use crate::raft::outbound::convert;
@@ -23,6 +24,9 @@ use crate::store::StateHash;
 
 /// How long the leader may take to answer.
 const OVERVIEW_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// An absent member has this long to respond, because only its way to the leader may be broken.
+const ABSENT_MEMBER_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// How long a quorum may take to confirm that this node leads.
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(1);
@@ -226,6 +230,20 @@ impl Members {
             members: overview.members.into_iter().map(MemberStatus::from).collect(),
         };
         (cluster, latencies)
+    }
+
+    /// Waits for a call to a member. Gives it up early if the leader has had no answer from that member for a while.
+    pub(crate) async fn unless_absent<T>(&self, node: u64, call: impl Future<Output = T>) -> Option<T> {
+        let is_absent = boxed(async move {
+            sleep(ABSENT_MEMBER_TIMEOUT).await;
+            let (Cluster { members, .. }, _) = self.cluster().await;
+            members.iter().any(|member| member.node.0 == node && member.silent >= Some(PRESENCE_TIMEOUT))
+        });
+        tokio::select! {
+            biased;
+            result = call => Some(result),
+            true = is_absent => None,
+        }
     }
 
     /// As the leader: compares the states of the members by their hashes, and takes wrong members out of

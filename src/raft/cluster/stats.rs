@@ -10,7 +10,7 @@ use crate::boxed::join_all;
 use crate::model::NodeId;
 use crate::raft::peer::message::{PeerRequest, PeerResponse, StatsReply, StatsRequest};
 
-/// Timeout of a request for stats. A page waits this long for a member that hangs.
+/// Timeout of a request for stats. A page waits this long for a member that has just begun to hang.
 const STATS_TIMEOUT: Duration = Duration::from_secs(1);
 
 impl Members {
@@ -46,8 +46,8 @@ impl Members {
             return self.local_stats(request).await;
         }
         let Some(peer) = self.leader.roster.handle(node.0) else { return StatsReply::default() };
-        match peer.call(PeerRequest::StatsRequest(request), STATS_TIMEOUT).await {
-            Ok(PeerResponse::StatsReply(reply)) => reply,
+        match self.unless_absent(node.0, peer.call(PeerRequest::StatsRequest(request), STATS_TIMEOUT)).await {
+            Some(Ok(PeerResponse::StatsReply(reply))) => reply,
             _ => StatsReply::default(),
         }
     }

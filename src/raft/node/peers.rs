@@ -77,9 +77,15 @@ impl Peers<'_> {
         }
     }
 
+    /// Waits for a call to a member. `None` if it is given up early, because the member is known to be absent.
+    pub(crate) async fn unless_absent<T>(self, node: u64, call: impl Future<Output = T>) -> Option<T> {
+        self.group.members.unless_absent(node, call).await
+    }
+
     /// Sends a probe to the handler of a member. `None` if the member does not respond.
     pub(crate) async fn probe(self, node: u64, probe: Probe, timeout: Duration) -> Option<bool> {
-        match self.group.leader.roster.handle(node)?.call(PeerRequest::Probe(probe), timeout).await {
+        let peer = self.group.leader.roster.handle(node)?;
+        match self.unless_absent(node, peer.call(PeerRequest::Probe(probe), timeout)).await? {
             Ok(PeerResponse::Accepted(reply)) => Some(reply.is_accepted),
             _ => None,
         }

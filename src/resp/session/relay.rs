@@ -52,8 +52,8 @@ impl Relay {
         target: u64,
     ) -> Result<Option<Relay>, Failure> {
         let invalidations = Some(Invalidations { source: source.id, target, ..Invalidations::default() });
-        let replies =
-            gate.kv()?.members.ask_others(&ClientsRequest { invalidations, command: Vec::new() }).await;
+        let request = ClientsRequest { invalidations, command: Vec::new() };
+        let replies = gate.kv()?.members.ask_others(&request, Some(1)).await;
         let Some(&(node, _)) = replies.iter().flatten().find(|(_, reply)| reply.count > 0) else {
             return match replies.iter().find(|reply| matches!(reply, Err(NoReply::TooOld(_)))) {
                 Some(Err(cause)) => {

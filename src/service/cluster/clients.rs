@@ -1,9 +1,12 @@
 //! Reaches the Redis clients of the other members of this shard.
 
+use std::collections::BTreeMap;
+
+use futures_util::stream::{FuturesUnordered, StreamExt};
 use tokio::time::Duration;
 
 use super::members::Members;
-use crate::boxed::join_all;
+use crate::boxed::boxed;
 use crate::raft::message::{ClientsReply, ClientsRequest};
 use crate::raft::{CallError, Rejection};
 
@@ -30,14 +33,30 @@ impl Members {
         })
     }
 
-    /// The replies of all other members, each with its id.
+    /// The replies of the other members, in the order of their ids. A request for a `wanted` number of clients ends once
+    /// the replies have counted that many.
     pub(crate) async fn ask_others(
         &self,
         request: &ClientsRequest,
+        wanted: Option<u64>,
     ) -> Vec<Result<(u64, ClientsReply), NoReply>> {
         let own = self.own_id().0;
+        let ask = |node: u64| {
+            boxed(async move {
+                let reply =
+                    self.node.peers().unless_absent(node, self.ask_member(node, request.clone())).await;
+                (node, reply.unwrap_or(Err(NoReply::Unreachable(node))))
+            })
+        };
         let others = self.node.peer_addresses().into_iter().map(|(node, _)| node).filter(|node| *node != own);
-        join_all(others.map(|node| async move { Ok((node, self.ask_member(node, request.clone()).await?)) }))
-            .await
+        let mut open: FuturesUnordered<_> = others.map(ask).collect();
+        let (mut replies, mut found) = (BTreeMap::new(), 0);
+        while wanted.is_none_or(|wanted| found < wanted)
+            && let Some((node, reply)) = open.next().await
+        {
+            found += reply.as_ref().map_or(0, |reply| reply.count);
+            replies.insert(node, reply.map(|reply| (node, reply)));
+        }
+        replies.into_values().collect()
     }
 }

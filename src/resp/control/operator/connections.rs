@@ -28,8 +28,13 @@ struct Outcome {
 }
 
 impl Outcome {
+    /// The number of ids that it names and has not found, if it names any.
+    fn missing_ids(&self) -> Option<u64> {
+        self.id_count.map(|count| (count as u64).saturating_sub(self.reply.count))
+    }
+
     fn has_all_ids(&self) -> bool {
-        self.id_count.is_some_and(|count| self.reply.count >= count as u64)
+        self.missing_ids() == Some(0)
     }
 
     /// Fails if an id may belong to a member that cannot be asked. The clients of a lost member are gone.
@@ -107,7 +112,8 @@ async fn run(session: &Session, request: &Request<'_>) -> Result<Outcome, Failur
     }
     let kv = session.shared.gate.kv()?;
     let command = (0..request.len()).map(|at| request.share(at)).collect();
-    for reply in boxed(kv.members.ask_others(&ClientsRequest { command, invalidations: None })).await {
+    let asked = ClientsRequest { command, invalidations: None };
+    for reply in boxed(kv.members.ask_others(&asked, outcome.missing_ids())).await {
         match reply {
             Ok((_, reply)) => {
                 outcome.reply.count += reply.count;
