@@ -72,7 +72,7 @@ pub use error::{Applied, Error};
 pub(crate) use execute::Executed;
 pub use execute::{Draft, Edit, Edited, Held};
 pub(crate) use gate::{
-    Bodies, Chunk, ClusterPoint, ClusterStats, RedisSessions, SessionCommands, StatsScope, TooSlow,
+    Bodies, Chunk, ClusterPoint, ClusterStats, Convert, RedisSessions, SessionCommands, StatsScope, TooSlow,
 };
 pub use gate::{Gate, ReadExpiry};
 pub(crate) use keys::{CollectionEntry, Content, Search, Sighting};

@@ -167,13 +167,8 @@ impl Upstash {
         channel: Channel,
         duration: Option<Ttl>,
     ) -> Result<Messages, Error> {
-        let replies =
-            self.0.gate.redis_sessions()?.subscribe(caller, Requests::of(&[command.as_bytes(), &channel.0]));
-        Ok(Messages::new(
-            &channel,
-            replies,
-            duration.map(|duration| Duration::from_millis(duration.millis())),
-        )
-        .await)
+        let sessions = self.0.gate.redis_sessions()?;
+        let duration = duration.map(|duration| Duration::from_millis(duration.millis()));
+        Ok(Messages::subscribe(&*sessions, caller, (command, channel), duration).await)
     }
 }

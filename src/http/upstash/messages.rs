@@ -14,7 +14,7 @@ use std::time::Duration;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
-use futures_util::stream::{self, BoxStream, StreamExt};
+use futures_util::stream::{self, StreamExt};
 use poem::http::Method;
 use poem::{IntoResponse, Request, Response};
 use poem_openapi::ApiResponse;
@@ -23,12 +23,15 @@ use serde_json::Value;
 use tokio::time::timeout;
 
 use super::replies::{Encoding, Reply, error_text};
-use crate::commands::{Token, Tokens, error_code};
+use crate::commands::{Requests, Token, Tokens, error_code};
 use crate::http::codec::{Parameter, Refusal, percent};
 use crate::http::documents::{event_stream, event_stream_meta};
+use crate::service::{RedisSessions, Requester};
 
 /// A silent subscription sends a comment this often, because proxies and clients close idle responses.
 const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(15);
+
+const COMMENT: &[u8] = b":\n\n";
 
 const LINE_BREAKS: [char; 2] = ['\r', '\n'];
 
@@ -74,22 +77,24 @@ pub(crate) fn escape_channel(request: &mut Request) {
 pub(crate) struct Messages(Response);
 
 impl Messages {
-    /// Waits for the reply to the subscription. `replies` are in RESP2. The response ends after `duration`.
-    pub(crate) async fn new(
-        channel: &Channel,
-        mut replies: BoxStream<'static, Bytes>,
+    /// Subscribes with `command`, and waits for the reply. The response ends after `duration`.
+    pub(crate) async fn subscribe(
+        sessions: &dyn RedisSessions,
+        caller: &Requester,
+        (command, Channel(channel)): (&str, Channel),
         duration: Option<Duration>,
     ) -> Messages {
-        let first = replies.next().await.unwrap_or_default();
+        let (request, name) = (Requests::of(&[command.as_bytes(), &channel]), channel.clone());
+        let mut items = sessions.subscribe(caller, request, Box::new(move |replies| frame(&name, replies)));
+        let first = items.next().await.unwrap_or_default();
         if error_code(&first).is_some() {
             return Messages(Reply::new(first, Encoding::Text).into_response());
         }
-        let later = stream::unfold(replies, |mut replies| async move {
-            Some((timeout(KEEP_ALIVE_INTERVAL, replies.next()).await.unwrap_or(Some(Bytes::new()))?, replies))
+        let later = stream::unfold(items, |mut items| async move {
+            let item = timeout(KEEP_ALIVE_INTERVAL, items.next()).await.unwrap_or(Some(Bytes::new()))?;
+            Some((if item.is_empty() { Bytes::from_static(COMMENT) } else { item }, items))
         });
-        let name = String::from_utf8_lossy(&channel.0).into_owned();
-        let frames = stream::iter([first]).chain(later).map(move |replies| frame(&name, &replies));
-        Messages(event_stream(frames, duration))
+        Messages(event_stream(stream::iter([frame(&channel, &first)]).chain(later), duration))
     }
 }
 
@@ -109,9 +114,10 @@ impl ApiResponse for Messages {
     fn register(_: &mut Registry) {}
 }
 
-/// The events for the replies and messages of the subscription `name`, or a comment if there are none.
-fn frame(name: &str, replies: &[u8]) -> Bytes {
-    let mut frame = if replies.is_empty() { ":\n\n".to_owned() } else { String::new() };
+/// The events for the replies and messages of the subscription `name`.
+fn frame(name: &[u8], replies: &[u8]) -> Bytes {
+    let name = String::from_utf8_lossy(name);
+    let mut frame = String::new();
     let mut tokens = Tokens(replies);
     while let Some(reply) = tokens.reply() {
         let data = event(reply).unwrap_or_else(|error| format!("error,{name},{error}"));

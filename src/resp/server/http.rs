@@ -20,7 +20,10 @@ use crate::net::Stream;
 use crate::resp::control;
 use crate::resp::execute::{Input, Outlet, execute};
 use crate::resp::session::{Session, receive_invalidations};
-use crate::service::{ClientsReply, ClientsRequest, Part, RedisSessions, Requester, SessionCommands, Share};
+use crate::service::{
+    ClientsReply, ClientsRequest, Convert, Part, Push, PushKind, RedisSessions, Requester, SessionCommands,
+    Share,
+};
 
 /// The name of these sessions in CLIENT LIST.
 const NAME: &str = "http";
@@ -39,16 +42,27 @@ impl RedisSessions for Loopback {
         async move { if is_atomic { http.transaction(&requests).await } else { http.pipeline(&requests).await } }.boxed()
     }
 
-    fn subscribe(&self, caller: &Requester, request: Requests) -> BoxStream<'static, Bytes> {
-        let start = (HttpSession::new(self, caller), Some(request));
+    fn subscribe(
+        &self,
+        caller: &Requester,
+        request: Requests,
+        convert: Convert,
+    ) -> BoxStream<'static, Bytes> {
+        let start = (HttpSession::new(self, caller), convert, Some(request));
         let items = stream::unfold(Some(start), |state| async move {
-            let (mut http, request) = state?;
-            let item = match request {
-                Some(request) => http.run(&request).await,
-                None => http.next_messages().await,
+            let (mut http, convert, request) = state?;
+            let (item, is_last) = match request {
+                Some(request) => {
+                    let reply = http.run(&request).await;
+                    let is_error = error_code(&reply).is_some();
+                    (reply, is_error)
+                }
+                None => match http.wait_for_messages().await {
+                    Ok(()) => (http.take_messages(&convert), false),
+                    Err(error) => (convert(format!("-{error}\r\n").as_bytes()), true),
+                },
             };
-            let next = error_code(&item).is_none().then_some((http, None));
-            Some((item, next))
+            Some((item, (!is_last).then_some((http, convert, None))))
         });
         items.boxed()
     }
@@ -115,17 +129,34 @@ impl HttpSession {
     }
 
     /// Waits for messages, or for the error that ends the subscription.
-    async fn next_messages(&self) -> Bytes {
+    async fn wait_for_messages(&self) -> Result<(), &'static str> {
         let Session { client, shared, .. } = &self.session;
-        let mut output = Output::default();
         tokio::select! {
             biased;
-            () = client.watch.ended() => output.error("ERR the node has ended the subscription"),
-            () = client.dismissal.notified() => output.error("CLUSTERDOWN the node has lost its quorum"),
-            () = shared.gate.drained() => output.error("LOADING the node is stopping"),
-            () = poll_fn(|context| client.mailbox.poll(context)) => self.session.write_pushes(MESSAGE_BYTES, &mut output),
+            () = client.watch.ended() => Err("ERR the node has ended the subscription"),
+            () = client.dismissal.notified() => Err("CLUSTERDOWN the node has lost its quorum"),
+            () = shared.gate.drained() => Err("LOADING the node is stopping"),
+            () = poll_fn(|context| client.mailbox.poll(context)) => Ok(()),
         }
-        output.pieces().collect::<Vec<_>>().concat().into()
+    }
+
+    /// The oldest messages that wait. Each is converted once for all its subscribers.
+    fn take_messages(&self, convert: &Convert) -> Bytes {
+        let converted = |push: &Push| {
+            let mut output = Output::default();
+            self.session.write_push(push.clone(), &mut output);
+            convert(&output.pieces().collect::<Vec<_>>().concat())
+        };
+        let pushes = self.session.client.mailbox.take(MESSAGE_BYTES);
+        let messages = pushes.iter().map(|push| match push.kind {
+            PushKind::Message(_) => push.converted(|| converted(push)),
+            // The text of any other push depends on the session.
+            _ => converted(push),
+        });
+        match Vec::from_iter(messages).as_slice() {
+            [message] => message.clone(),
+            messages => messages.concat().into(),
+        }
     }
 }
 

@@ -149,16 +149,21 @@ impl Session {
     /// Writes the oldest pushes, until they have `max_bytes`. Call it only between two replies.
     pub(crate) fn write_pushes(&self, max_bytes: usize, output: &mut Output) {
         for push in self.client.mailbox.take(max_bytes) {
-            match (push.kind, self.tracking().and_then(|tracking| tracking.redirect)) {
-                (PushKind::Message(elements), _) => {
-                    output.push(usize::from(elements));
-                    output.encoded(push.bytes().clone());
-                }
-                (PushKind::Command, _) => output.encoded(push.bytes().clone()),
-                (PushKind::MemberLost, _) => self.write_switch(push.bytes(), output),
-                (_, Some(target)) if !push.is_redirected => self.redirect(push, target, output),
-                _ => self.write_invalidation(&push, output),
+            self.write_push(push, output);
+        }
+    }
+
+    /// Writes a push that was taken from the mailbox.
+    pub(crate) fn write_push(&self, push: Push, output: &mut Output) {
+        match (push.kind, self.tracking().and_then(|tracking| tracking.redirect)) {
+            (PushKind::Message(elements), _) => {
+                output.push(usize::from(elements));
+                output.encoded(push.bytes().clone());
             }
+            (PushKind::Command, _) => output.encoded(push.bytes().clone()),
+            (PushKind::MemberLost, _) => self.write_switch(push.bytes(), output),
+            (_, Some(target)) if !push.is_redirected => self.redirect(push, target, output),
+            _ => self.write_invalidation(&push, output),
         }
     }
 

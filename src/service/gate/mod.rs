@@ -12,5 +12,5 @@ mod tasks;
 
 pub(crate) use bodies::{Bodies, Chunk, TooSlow};
 pub use phase::{Gate, ReadExpiry};
-pub(crate) use sessions::{RedisSessions, SessionCommands};
+pub(crate) use sessions::{Convert, RedisSessions, SessionCommands};
 pub(crate) use stats::{ClusterPoint, ClusterStats, StatsScope};

@@ -18,14 +18,19 @@ pub(crate) struct SessionCommands {
     pub(crate) is_atomic: bool,
 }
 
+/// Converts the replies and messages of a subscription. The subscribers of a name share its result for a message.
+pub(crate) type Convert = Box<dyn Fn(&[u8]) -> Bytes + Send + Sync>;
+
 /// Gives each call a Redis session of its own. All replies are in RESP2. This is a trait because front-ends do not import
 /// each other.
 pub(crate) trait RedisSessions: Send + Sync {
     /// Returns a reply for each command. A transaction has only the reply of EXEC, or the error that has discarded it.
     fn run_commands(&self, commands: SessionCommands) -> BoxFuture<'_, Bytes>;
 
-    /// Runs one SUBSCRIBE or PSUBSCRIBE. Each item has whole replies and messages. The last reply is an error.
-    fn subscribe(&self, caller: &Requester, request: Requests) -> BoxStream<'static, Bytes>;
+    /// Runs SUBSCRIBE or PSUBSCRIBE with one name. The first item is the reply. Each later one has whole messages in the
+    /// format of `convert`, and the last has an error.
+    fn subscribe(&self, caller: &Requester, request: Requests, convert: Convert)
+    -> BoxStream<'static, Bytes>;
 
     /// Responds to another member's request about the sessions of this node.
     fn answer_member(&self, request: ClientsRequest) -> ClientsReply;

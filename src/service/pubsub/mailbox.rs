@@ -1,8 +1,8 @@
 //! The pushes that wait for one connection.
 
 use std::collections::VecDeque;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::task::{Context, Poll};
 
 use bytes::Bytes;
@@ -42,6 +42,8 @@ pub(crate) struct Push {
 /// Bytes that count toward a total for as long as they exist.
 struct Content {
     bytes: Bytes,
+    /// See [`Push::converted`]. It is boxed, because most pushes have none.
+    converted: OnceLock<Box<Bytes>>,
     charged: usize,
     total: Arc<AtomicUsize>,
 }
@@ -81,7 +83,12 @@ impl Push {
         Push {
             kind,
             is_redirected: false,
-            content: Arc::new(Content { bytes, charged, total: Arc::clone(total) }),
+            content: Arc::new(Content {
+                bytes,
+                converted: OnceLock::new(),
+                charged,
+                total: Arc::clone(total),
+            }),
         }
     }
 
@@ -100,6 +107,16 @@ impl Push {
         &self.content.bytes
     }
 
+    /// The push in the format of the subscribers over HTTP. Only its first receiver calls `convert`.
+    pub(crate) fn converted(&self, convert: impl FnOnce() -> Bytes) -> Bytes {
+        let converted = self.content.converted.get_or_init(|| {
+            let bytes = convert();
+            self.content.total.fetch_add(bytes.len(), Ordering::Relaxed);
+            Box::new(bytes)
+        });
+        Bytes::clone(converted)
+    }
+
     fn cost(&self) -> usize {
         PUSH_BYTES + self.bytes().len()
     }
@@ -107,7 +124,8 @@ impl Push {
 
 impl Drop for Content {
     fn drop(&mut self) {
-        self.total.fetch_sub(self.charged, Ordering::Relaxed);
+        let converted_bytes = self.converted.get().map_or(0, |converted| converted.len());
+        self.total.fetch_sub(self.charged + converted_bytes, Ordering::Relaxed);
     }
 }
 
@@ -184,5 +202,24 @@ impl Mailbox {
     pub(super) fn close(&self) {
         (self.close)();
         drop(self.take(usize::MAX));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Goal: the receivers of a push share one conversion, whose memory counts until the last of them has gone.
+    #[test]
+    fn a_push_is_converted_once() {
+        let total = Arc::<AtomicUsize>::default();
+        let first = Push::new(PushKind::Message(3), Bytes::from("raw"), 2, &total);
+        let (second, charged) = (first.clone(), total.load(Ordering::Relaxed));
+        assert_eq!(first.converted(|| Bytes::from("event")), "event");
+        drop(first);
+        assert_eq!(second.converted(|| Bytes::from("another event")), "event");
+        assert_eq!(total.load(Ordering::Relaxed), charged + "event".len());
+        drop(second);
+        assert_eq!(total.load(Ordering::Relaxed), 0);
     }
 }

@@ -210,6 +210,22 @@ fn a_message_cannot_forge_an_event() {
     }
 }
 
+/// Goal: subscribers share the encoding of a message, but not with those of another name.
+#[test]
+fn each_subscriber_gets_the_events_of_its_own_name() {
+    let (_directory, mut node) = alone(&[]);
+    let paths = ["/subscribe/news", "/psubscribe/n*", "/psubscribe/*s"];
+    let mut groups = [paths, paths].map(|paths| paths.map(|path| subscribe(&node, path)));
+    groups.iter_mut().flatten().for_each(|events| assert!(next_data(events).ends_with(",1")));
+    Link::to_node(&mut node).calls(&["MULTI", "PUBLISH news a", "PUBLISH news b", "EXEC"]);
+    for group in &mut groups {
+        for text in ["a", "b"] {
+            let wanted = ["message", "pmessage,n*", "pmessage,*s"].map(|head| format!("{head},news,{text}"));
+            assert_eq!(group.each_mut().map(next_data), wanted);
+        }
+    }
+}
+
 /// Goal: the SDK does not subscribe again by itself, so its application gets an event when a node stops.
 #[test]
 fn a_subscription_ends_with_an_error() {
