@@ -6,6 +6,7 @@ use std::time::Duration;
 use poem_openapi::Tags;
 
 use crate::http::codec::Bodies;
+use crate::http::documents::SharedTexts;
 use crate::service::{Consistency, Error, Gate, Kv, Requester};
 
 /// Groups of operations in the document.
@@ -31,6 +32,7 @@ pub(super) enum Group {
 pub(super) struct ApiContext {
     pub(super) gate: Arc<Gate>,
     pub(super) bodies: Bodies,
+    pub(super) event_texts: SharedTexts,
     default_consistency: Consistency,
 }
 
@@ -41,7 +43,7 @@ impl ApiContext {
         body_timeout: Duration,
     ) -> ApiContext {
         let bodies = Bodies::new(body_timeout, Arc::clone(&gate));
-        ApiContext { gate, bodies, default_consistency }
+        ApiContext { gate, bodies, event_texts: SharedTexts::default(), default_consistency }
     }
 
     /// The service, or [`Error::Unavailable`] while the node starts.

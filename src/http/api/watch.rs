@@ -59,7 +59,8 @@ impl Watches {
         let after = last_event_id.0.0.or(after.0.0);
         let watch = Watch { database: database.0, keys, after, values: values.0 };
         let duration = duration_ms.0.map(|duration| Duration::from_millis(duration.millis()));
-        Ok(Events { watcher: self.0.gate.watch(&caller, watch).await?, duration })
+        let watcher = self.0.gate.watch(&caller, watch).await?;
+        Ok(Events { watcher, texts: self.0.event_texts.join(), duration })
     }
 
     /// Get the next changes

@@ -21,6 +21,7 @@ use poem_openapi::registry::{
 use poem_openapi::types::{Base64, ToJSON, Type};
 use poem_openapi::{ApiResponse, Object};
 
+use super::event_texts::EventTexts;
 use super::keys::text_or_base64;
 use crate::http::codec::{EVENTS, Parameter, Refusal, problem, query, query_bytes};
 use crate::model::{Bookmark, Cause, Key, Kind};
@@ -84,6 +85,7 @@ impl From<Event> for EventBody {
 /// A watch on its way to the client.
 pub(crate) struct Events {
     pub(crate) watcher: Watcher,
+    pub(crate) texts: EventTexts,
     /// The response ends after this time, between two updates.
     pub(crate) duration: Option<Duration>,
 }
@@ -124,7 +126,8 @@ pub(crate) fn event_stream_meta(description: &'static str) -> MetaResponses {
 
 impl IntoResponse for Events {
     fn into_response(self) -> Response {
-        event_stream(self.watcher.into_stream().map(frame), self.duration)
+        let Events { watcher, texts, duration } = self;
+        event_stream(watcher.into_stream().map(move |update| frame(update, &texts)), duration)
     }
 }
 
@@ -139,10 +142,11 @@ impl ApiResponse for Events {
 }
 
 /// JSON escapes line breaks, so no key or value can end its `data` line.
-fn frame(update: Result<Update, Error>) -> Bytes {
+fn frame(update: Result<Update, Error>, texts: &EventTexts) -> Bytes {
     let change = |event: Event| {
         let position = event.position.to_string();
-        format!("id: {position}\ndata: {}\n\n", EventBody::from(event).to_json_string())
+        let data = texts.get(event, |event| EventBody::from(event).to_json_string());
+        ["id: ", &position, "\ndata: ", &data, "\n\n"].concat()
     };
     let text = match update {
         Ok(Update { events, position }) if events.is_empty() => {

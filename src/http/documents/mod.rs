@@ -9,6 +9,7 @@ mod command;
 mod command_result;
 mod credentials;
 mod deadline;
+mod event_texts;
 mod events;
 mod eviction;
 mod history;
@@ -33,6 +34,7 @@ pub(crate) use credentials::{
     CredentialsBody, Done, LoggedIn, LoginBody, MeBody, NewTokenBody, PasswordBody, TokenBody,
 };
 pub(crate) use deadline::{DeadlineBody, ttl};
+pub(crate) use event_texts::SharedTexts;
 pub(crate) use events::{After, Events, LastEventId, WatchedKey, event_stream, event_stream_meta};
 pub(crate) use eviction::{EvictionBody, EvictionChangeBody};
 pub(crate) use history::{HistoryBody, Since, SlowBody, Step};

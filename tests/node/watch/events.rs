@@ -41,6 +41,21 @@ fn every_cause_is_reported_with_its_version() {
     }
 }
 
+/// Goal: watchers share the encoding of an event, and each still gets the fields of its own watch.
+#[test]
+fn each_watcher_gets_its_own_form_of_an_event() {
+    for node in layouts(&[]) {
+        let queries = ["prefix=%7Ba%7D&values=true", "prefix=%7Ba%7D", "key=%7Ba%7D1&values=true"];
+        let mut watchers = [queries, queries].map(|queries| queries.map(|query| watch(&node, query, &[])));
+        set_all(&node, &["{a}1", "{a}2"]);
+        for group in &mut watchers {
+            let events = group.each_mut().map(|events| change(events).data);
+            let forms = events.map(|data| json!([data["key"], data["value"], data["more"]]));
+            assert_eq!(json!(forms), json!([["{a}1", "v", true], ["{a}1", null, true], ["{a}1", "v", null]]));
+        }
+    }
+}
+
 /// Goal: a change of the TTL is a put with the unchanged value, so a cache needs no read.
 #[test]
 fn a_ttl_change_is_a_put() {
