@@ -29,6 +29,7 @@ use crate::directory::{Directory, GivenPromise, OpenError};
 use crate::member::Member;
 use crate::model::Level;
 use crate::raft::Transport;
+use crate::raft::cluster::NO_QUORUM_ADVICE;
 use crate::raft::datadir::Beginning;
 use crate::raft::peer::message::{
     Hello, HelloReply, Join, Joined, PeerRequest, PeerResponse, Promise, Promised,
@@ -51,9 +52,6 @@ const REPORT_INTERVAL: Duration = Duration::from_secs(10);
 
 const WRONG_SECRET: &str =
     "it rejects the secret of this node; cluster.secret_file must match on all members";
-
-const NO_QUORUM_ADVICE: &str = "if a majority has lost its data, no node is ever admitted: delete all pods of a cache \
-                                without volumes to start it empty, or follow `Lost quorum` in the runbooks";
 
 /// A node's introduction to its peers.
 #[derive(Clone, Debug, PartialEq, Eq)]

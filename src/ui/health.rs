@@ -67,13 +67,16 @@ impl Health {
             Some(leader) => format!("Leader: {}", names.of_node(leader)),
             None => format!("as seen by {}", names.of_node(own)),
         };
-        let (tone, headline) = match (leader, Quorum::of(&view.cluster)) {
-            (None, _) => (Tone::Bad, "No leader: no reads or writes".to_owned()),
-            (Some(_), None) => (Tone::Warning, "The leader does not respond".to_owned()),
-            (Some(_), Some(Quorum { voters: 1, able: 1 })) => {
+        let outage = view.outage(|node| names.of_node(node));
+        let (tone, headline) = match (outage, leader, Quorum::of(&view.cluster)) {
+            (Some(cause), None, _) => (Tone::Bad, format!("No reads or writes: {cause}")),
+            (Some(cause), Some(_), _) => (Tone::Bad, format!("No writes: {cause}")),
+            (None, None, _) => (Tone::Bad, "No leader: no reads or writes".to_owned()),
+            (None, Some(_), None) => (Tone::Warning, "The leader does not respond".to_owned()),
+            (None, Some(_), Some(Quorum { voters: 1, able: 1 })) => {
                 (Tone::Good, "Single node, no replicas".to_owned())
             }
-            (Some(_), Some(quorum)) => {
+            (None, Some(_), Some(quorum)) => {
                 let nodes = format!("{} of {} nodes", quorum.able, quorum.voters);
                 match quorum.spare() {
                     0 => (Tone::Warning, format!("{nodes} · none can fail")),

@@ -35,6 +35,7 @@ mod shard_backups;
 mod shard_clients;
 mod shard_commands;
 mod shards;
+mod signals;
 mod slow_disk;
 mod slow_sync;
 mod sole;

@@ -137,8 +137,8 @@ def test_a_cache_that_has_lost_its_majority(release):
     release.install(**SECRETS, persistence={"enabled": False})
     release.run(0, "set", "cached", "value")
     force(release, 0, 1)
-    # A deleted pod runs on for a moment, and may give the majority that admits the other's successor.
-    eventually("the advice", lambda: any("delete all pods" in release.kubectl("logs", release.pod(n)) for n in (0, 1)))
+    # A deleted pod runs on for a moment, so the other's successor may have been admitted as a learner.
+    eventually("the advice", lambda: all("delete all pods" in release.kubectl("logs", release.pod(n)) for n in (0, 1)))
     assert '"keys":1' in release.run(2, "stats", "--json")
     (command,) = (block for block in blocks_of("kubernetes.md") if "in (node,shard)" in block)
     release.kubectl("delete", "pod", "--selector", re.search("'(.*)'", command)[1])

@@ -108,7 +108,11 @@ fn status(server: &Server) -> Result<Exit, Failure> {
     let warnings = figures::member_warnings(&cluster).map(|warning| ("warning", warning));
     let rows = rows.into_iter().chain(backups).chain(warnings).map(|(name, value)| (name.to_owned(), value));
     output::table(&rows.collect::<Vec<_>>())?;
-    if cluster["told_by_leader"] != true {
+    if let Some(outage) = cluster["outage"].as_str() {
+        output::line(&format!(
+            "A majority of the voters runs, but {outage}. Fix that, and the cluster goes on by itself."
+        ))?;
+    } else if cluster["told_by_leader"] != true {
         output::line("No leader answers: what follows is what the asked node knows by itself.")?;
     }
     output::line("")?;
@@ -124,7 +128,8 @@ fn health(cluster: &Value) -> String {
     let quorum = voters.len() / 2 + 1;
     let of = format!("{well} of {} voters", voters.len());
     if cluster["leader"].is_null() || cluster["told_by_leader"] != true {
-        return "unavailable: no leader answers, so writes wait".to_owned();
+        let cause = cluster["outage"].as_str().unwrap_or("no leader answers");
+        return format!("unavailable: {cause}, so writes wait");
     }
     let Some(spare) = well.checked_sub(quorum) else {
         return format!("in danger: {of} are well, and {quorum} are needed for a write");
@@ -196,5 +201,7 @@ mod tests {
         let lost = of(&[leader, ("voter", "silent"), ("voter", "full")]);
         assert_eq!(lost, "in danger: 1 of 3 voters are well, and 2 are needed for a write");
         assert!(health(&json!({ "leader": null, "members": [] })).starts_with("unavailable"));
+        let full = json!({ "leader": null, "members": [], "outage": "member 3 has a full disk" });
+        assert_eq!(health(&full), "unavailable: member 3 has a full disk, so writes wait");
     }
 }

@@ -46,7 +46,7 @@ impl Probes {
 
     /// Check readiness
     ///
-    /// Returns 200 if the node has recovered, has its Raft role, has applied nearly all committed entries and
+    /// Returns 200 if the node has recovered, has its Raft role, keeps up with the committed entries and
     /// is not shutting down.
     ///
     /// ```sh

@@ -47,6 +47,9 @@ pub(crate) struct ClusterBody {
     state_hash_mismatches: u64,
     /// Cluster members.
     members: Vec<Member>,
+    /// Names the voters that stop all writes although a majority responds, such as one with a full disk. Absent otherwise.
+    #[oai(skip_serializing_if_is_none)]
+    outage: Option<String>,
     /// Host and port that the responding node announces to Redis clients. Absent if it has no such port.
     #[oai(skip_serializing_if_is_none)]
     redis_address: Option<String>,
@@ -85,7 +88,7 @@ struct Member {
     state: String,
     /// Cause of the state `silent`, `stuck`, `full` or `diverged`.
     reason: Option<String>,
-    /// Milliseconds since the member's last response, or since the leader's election if that is later.
+    /// Milliseconds since the member's last response, or the leader's election if later. A pause of heartbeats does not count.
     silent_ms: Option<u64>,
     /// Index of the last entry replicated to the member.
     matched_index: Option<u64>,
@@ -117,6 +120,7 @@ impl ClusterBody {
         backup_failure: Option<String>,
         backup_current_at: Option<u64>,
     ) -> ClusterBody {
+        let outage = view.outage(|node| format!("member {node}"));
         let ClusterView { node, cluster } = view;
         let leader = node.leader.map(|leader| leader.0);
         let last = cluster.last_log_index;
@@ -140,6 +144,7 @@ impl ClusterBody {
                 .into_iter()
                 .map(|member| shown(member, latencies, leader, last))
                 .collect(),
+            outage,
             redis_address,
             shards: shards.map(ShardTotals::from),
             backup_failure,

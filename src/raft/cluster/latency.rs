@@ -83,7 +83,7 @@ impl Members {
         if node == self.leader.node {
             return self.check_latency(self.sync_latency.sync_us(), None);
         }
-        if !self.is_present(node) {
+        if !self.responds(node) {
             return Latency::default();
         }
         let round_trip_us = roster.round_trip(node).map(|time| time.as_micros() as u64);

@@ -9,8 +9,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
+use openraft::async_runtime::WatchReceiver;
 use openraft::error::{ClientWriteError, RaftError};
-use openraft::{ChangeMembers, RaftMetrics};
+use openraft::vote::RaftLeaderId;
+use openraft::{ChangeMembers, RaftMetrics, ServerState};
 use parking_lot::Mutex;
 use tokio::time::{Duration, Instant, timeout};
 
@@ -172,7 +174,13 @@ impl Members {
             return Ok(self.joined(*node));
         }
         match self.leader.route() {
-            Some(Route::Here(_)) => self.admit(join).await.map(|node| self.joined(node)),
+            Some(Route::Here(_)) => match self.admit(join).await {
+                // The node asks again in any case, and its log should name the cause that lasts.
+                Err(ClusterError::Unknown(_)) if self.leader.live_leader().is_none() => {
+                    Err(ClusterError::NoLeader)
+                }
+                admitted => admitted.map(|node| self.joined(node)),
+            },
             Some(Route::There(_, handle)) if !join.relayed => {
                 let relayed = Join { relayed: true, ..join };
                 match handle.call(PeerRequest::Join(relayed), JOIN_RELAY_TIMEOUT).await {
@@ -303,7 +311,7 @@ impl Members {
 
     /// Maintains the membership. Call this about once a second.
     pub(crate) async fn maintain(&self) {
-        if self.since().is_none() {
+        if self.since().is_none() || self.leader.batcher.term().is_none() {
             if let Ok(effective) = self.effective().await {
                 self.leader.roster.learn(&effective);
                 if self.leader.live_leader().is_none() {
@@ -327,9 +335,12 @@ impl Members {
 
     /// The time since which this node leads in the present term; `None` if it does not lead. A new term
     /// forgets everything that was known in an earlier one.
+    ///
+    /// The election counts, not the first commit: a leader that cannot commit is the only node that knows why.
     pub(super) fn since(&self) -> Option<Instant> {
         let mut leads_since = self.leads_since.lock();
-        let Some(term) = self.leader.batcher.term() else {
+        let Some(term) = self.leader.batcher.term().or_else(|| elected_term(&self.raft, self.leader.node))
+        else {
             *leads_since = None;
             return None;
         };
@@ -386,7 +397,15 @@ impl Members {
     pub(super) fn has_caught_up(&self, metrics: &RaftMetrics<TypeConfig>, node: u64) -> bool {
         let replicated = metrics.replication.as_ref().and_then(|all| all.get(&node)).cloned().flatten();
         let last = metrics.last_log_index.unwrap_or(0);
-        replicated.is_some_and(|id| id.index + CAUGHT_UP_ENTRIES >= last) && !self.has_hung_disk(node)
+        // A full member may never get the few entries that it lacks.
+        let needed = if self.has_full_disk(node) { self.hard_state.committed() } else { 0 };
+        replicated.is_some_and(|id| id.index >= needed && id.index + CAUGHT_UP_ENTRIES >= last)
+            && !self.has_hung_disk(node)
+    }
+
+    /// Whether another member has lately reported that its disk is full.
+    pub(super) fn has_full_disk(&self, node: u64) -> bool {
+        self.leader.roster.has_full_disk(node, PRESENCE_TIMEOUT) == Some(true)
     }
 
     /// Whether a member has answered one of the last few heartbeats, at their usual pace.
@@ -425,6 +444,16 @@ impl Members {
         let since = self.since().unwrap_or_else(Instant::now);
         last.map_or(since, |at| at.max(since)).elapsed()
     }
+}
+
+/// The term whose election `node` has won, according to its own raft. It serves only after its first entry has committed.
+pub(crate) fn elected_term(raft: &Raft, node: u64) -> Option<u64> {
+    let metrics = raft.server_metrics();
+    let metrics = metrics.borrow_watched();
+    let leads = metrics.state == ServerState::Leader
+        && metrics.vote.committed
+        && *metrics.vote.leader_id.node_id() == node;
+    leads.then_some(metrics.vote.leader_id.term)
 }
 
 fn member_of(membership: &StoredMembership, incarnation: u128) -> Option<(u64, Member)> {

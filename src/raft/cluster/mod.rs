@@ -21,6 +21,6 @@ mod sync_latency;
 pub(crate) use admin::{TRANSFER_TIMEOUT, matched};
 pub(crate) use disks::full_disks;
 pub(crate) use latency::{Latencies, Latency, NOT_APPLIED};
-pub(crate) use membership::{Members, MembersConfig};
-pub(crate) use notices::Notices;
+pub(crate) use membership::{Members, MembersConfig, elected_term};
+pub(crate) use notices::{NO_QUORUM_ADVICE, Notices};
 pub use overview::{Cluster, MemberStatus};

@@ -26,6 +26,10 @@ const JOIN_GRACE: Duration = Duration::from_secs(5);
 /// A missing leader is logged after this time. A shorter gap is an election.
 const ELECTION_GRACE: Duration = Duration::from_secs(3);
 
+/// For a node that waits for a quorum to admit it, or to make it a voter.
+pub(crate) const NO_QUORUM_ADVICE: &str = "if a majority has lost its data, this wait never ends: delete all pods of a cache \
+                                           without volumes to start it empty, or follow `Lost quorum` in the runbooks";
+
 /// The state that the log last reported.
 #[derive(Default)]
 pub(crate) struct Notices {
@@ -100,15 +104,18 @@ impl Notices {
     fn log_leader(&mut self, members: &Members) {
         let Some(leader) = members.leader.live_leader() else {
             if self.leaderless.get_or_insert_with(Trouble::begin).is_due(ELECTION_GRACE) {
-                let what = if members.since().is_some() {
+                let what = if members.leader.batcher.term().is_some() {
                     "too few voters respond to this leader: it acknowledges no writes"
+                } else if members.since().is_some() {
+                    "too few voters store the first entry of this leader: writes and linearizable reads wait"
                 } else {
                     "this node has no contact with a leader: writes and linearizable reads wait"
                 };
                 let slow_disk = members.latency(members.leader.node).warning;
                 let reasons: Vec<_> = slow_disk.into_iter().chain(members.vote_troubles()).collect();
                 let reasons = (!reasons.is_empty()).then(|| reasons.join("; "));
-                tracing::warn!(last_leader = self.leader, reasons, "{what}");
+                let advice = is_learner(members).then_some(NO_QUORUM_ADVICE);
+                tracing::warn!(last_leader = self.leader, reasons, advice, "{what}");
             }
             return;
         };
@@ -125,12 +132,12 @@ impl Notices {
     }
 
     fn log_members(&mut self, members: &Members) {
-        let membership = members.since().and_then(|_| members.hard_state.membership());
-        let Some(membership) = membership else {
+        if members.since().is_none() {
             self.members.clear();
             self.joined.clear();
             return;
-        };
+        }
+        let membership = members.leader.membership();
         self.members.retain(|id, _| membership.get_node(id).is_some());
         let now = (!self.joined.is_empty()).then(Instant::now);
         self.joined = membership.nodes().map(|(id, _)| (*id, *self.joined.get(id).unwrap_or(&now))).collect();
@@ -165,4 +172,11 @@ impl Notices {
             }
         }
     }
+}
+
+/// Whether this node is no full voter yet. A node that has just been admitted may not even know the members.
+fn is_learner(members: &Members) -> bool {
+    let membership = members.leader.membership();
+    let configs = membership.get_joint_config();
+    configs.is_empty() || configs.iter().any(|voters| !voters.contains(&members.leader.node))
 }

@@ -37,7 +37,7 @@ const DIVERGED_TIMEOUT: Duration = Duration::from_secs(1);
 /// The cluster as the leader sees it, or as this node sees it if the leader does not answer.
 #[derive(Clone, Debug)]
 pub struct Cluster {
-    /// Whether this is the view of the leader.
+    /// Whether this is the view of a leader that serves.
     pub is_of_leader: bool,
     /// Last entry of the leader's log.
     pub last_log_index: u64,
@@ -64,8 +64,8 @@ pub struct MemberStatus {
     pub is_voter: bool,
     /// Whether its configuration says that it never votes.
     pub is_learner_by_role: bool,
-    /// Time since its last answer, or since the leader began to lead if that was later; `None` if this view is not
-    /// the leader's.
+    /// Time since its last answer, or since the leader began to lead if that was later. A pause of the heartbeats
+    /// does not count. `None` if this view is not the leader's.
     pub silent: Option<Duration>,
     /// Last entry in its log, as far as the leader knows.
     pub matched_index: Option<u64>,
@@ -90,6 +90,7 @@ impl Members {
     pub(crate) async fn local_overview(&self) -> OverviewReply {
         let Ok(effective) = self.effective().await else { return OverviewReply::default() };
         let leads = self.leader.batcher.term().is_some();
+        let is_elected = self.since().is_some();
         let metrics = self.raft.metrics().borrow_watched().clone();
         let own_report = self.report();
         // openraft does not see the entries of a node without peers.
@@ -107,16 +108,16 @@ impl Members {
             let report = if is_own {
                 Some(own_report.clone())
             } else {
-                self.leader.roster.report(id).filter(|_| leads)
+                self.leader.roster.report(id).filter(|_| is_elected)
             };
             let Latency { sync_us, round_trip_us, .. } = self.latency(id);
-            let hung_disk = (leads && self.has_hung_disk(id)).then(|| HUNG_DISK.to_owned());
+            let hung_disk = (is_elected && self.has_hung_disk(id)).then(|| HUNG_DISK.to_owned());
             MemberOverview {
                 node: id,
                 name: member.advertise.to_string(),
                 voter: effective.voter_ids().any(|voter| voter == id),
                 learner: member.learner,
-                silent_ms: if is_own { Some(0) } else { silences.get(&id).copied().filter(|_| leads) },
+                silent_ms: if is_own { Some(0) } else { silences.get(&id).copied().filter(|_| is_elected) },
                 matched: if is_own { Some(last_index) } else { matched(&metrics, id) },
                 applied: report.as_ref().map(|report| report.applied),
                 max_level: report.as_ref().map(|report| report.max_level),
@@ -124,7 +125,7 @@ impl Members {
                 diverged: tally.is_wrong(id)
                     || self.leader.roster.rolled_back(id).is_some()
                     || is_own && self.replica.diverged.load(Ordering::Relaxed),
-                trouble: troubles.remove(&id).filter(|_| leads && !is_own).or(hung_disk),
+                trouble: troubles.remove(&id).filter(|_| is_elected && !is_own).or(hung_disk),
                 has_foreign_files: report.as_ref().is_some_and(|report| report.has_foreign_files),
                 sync_us,
                 round_trip_us,
@@ -140,7 +141,7 @@ impl Members {
         });
         let members = members.collect();
         let commit_index = metrics.local_committed.as_ref().map_or(0, |id| id.index).max(own_report.applied);
-        OverviewReply { leads, last_index, commit_index, members }
+        OverviewReply { leads, last_index, commit_index, members, is_elected }
     }
 
     /// Why a member does not answer this leader, or takes no entries or no snapshot; `None` if all is well.
@@ -161,7 +162,10 @@ impl Members {
         };
         // A stream that broke with nothing left to send is no trouble.
         let of = |purpose| roster.trouble(id, purpose).filter(|_| lags);
-        of(Purpose::Snapshots).map(|why| format!("snapshot: {why}")).or_else(|| of(Purpose::Entries))
+        // A full member only closes its stream, which tells an operator nothing.
+        let cause = |why| if self.has_full_disk(id) { "its disk is full".to_owned() } else { why };
+        let of_entries = || of(Purpose::Entries).map(cause);
+        of(Purpose::Snapshots).map(|why| format!("snapshot: {why}")).or_else(of_entries)
     }
 
     /// The reasons why voters did not answer this node's last request for votes.
@@ -207,7 +211,11 @@ impl Members {
             Some(Route::There(_, handle)) => {
                 let call = handle.call(PeerRequest::OverviewRequest(OverviewRequest {}), OVERVIEW_TIMEOUT);
                 match self.leader.unless_deposed(call).await {
-                    Some(Ok(PeerResponse::OverviewReply(overview))) if overview.leads => Some(overview),
+                    Some(Ok(PeerResponse::OverviewReply(overview)))
+                        if overview.leads || overview.is_elected =>
+                    {
+                        Some(overview)
+                    }
                     _ => None,
                 }
             }

@@ -21,6 +21,7 @@ use tokio::time::{Duration, Instant};
 
 use super::core::{Core, Peers};
 use super::host::Host;
+use super::lag::Lag;
 use super::leadership::Leadership;
 use super::sizer::Sizer;
 use crate::clock::Stopwatch;
@@ -36,6 +37,12 @@ use crate::raft::propose::{Batcher, Forwarder, Write};
 use crate::raft::read::{Contact, LeaderTracker, MAX_LEADER_LEASE, ReadBarrier, ReadLease};
 use crate::raft::time::ClusterTime;
 use crate::raft::{Extras, Options};
+
+/// A node whose log has lacked a committed entry for this long is not ready. By default, a read times out after five seconds.
+const MAX_LOG_LAG: Duration = Duration::from_secs(3);
+
+/// The same for its store. This is longer, because a long entry delays all nodes at once, and no other node would serve better.
+const MAX_STORE_LAG: Duration = Duration::from_secs(10);
 
 /// One raft group on this node.
 pub(super) struct Group {
@@ -72,6 +79,8 @@ pub(super) struct Group {
     pub(super) read_lease: ReadLease,
     pub(super) members: Arc<Members>,
     pub(super) contact: Contact,
+    pub(super) log_lag: Lag,
+    pub(super) store_lag: Lag,
     /// Until then this node gives no vote. A lease may still rest on a promise that it made before its
     /// restart.
     pub(super) quiet_until: Option<Instant>,
@@ -140,6 +149,8 @@ impl Group {
             batcher,
             leadership,
             contact: Contact::new(Arc::clone(&leader)),
+            log_lag: Lag::new(MAX_LOG_LAG),
+            store_lag: Lag::new(MAX_STORE_LAG),
             leader,
             barrier,
             members: Arc::new(members),

@@ -8,17 +8,14 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use openraft::ServerState;
-use openraft::async_runtime::WatchReceiver;
-use openraft::vote::RaftLeaderId;
 use tokio::sync::watch;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::core::Core;
 use super::host::Host;
 use crate::model::{Command, Level, Operation, Policy, Principal, RegistryChange, Settings, Transaction};
 use crate::raft::apply::{Raft, Replica};
-use crate::raft::cluster::full_disks;
+use crate::raft::cluster::{elected_term, full_disks};
 use crate::raft::log::HardState;
 use crate::raft::outbound::Roster;
 use crate::raft::proposal::WriteOptions;
@@ -27,6 +24,9 @@ use crate::raft::time::ClusterTime;
 use crate::raft::types::RoleChanges;
 use crate::raft::{Extras, Failure, WriteError};
 use crate::system::random_id;
+
+/// After this time without its first entry, a leader tells its followers that it cannot serve.
+const FIRST_ENTRY_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// How long one attempt to write the settings of a new cluster may take.
 const SEED_TIMEOUT: Duration = Duration::from_secs(5);
@@ -82,12 +82,7 @@ impl Leadership {
 
     /// The term in which this node leads, according to raft.
     fn led(&self) -> Option<u64> {
-        let metrics = self.raft.server_metrics();
-        let metrics = metrics.borrow_watched();
-        let leads = metrics.state == ServerState::Leader
-            && metrics.vote.committed
-            && *metrics.vote.leader_id.node_id() == self.node;
-        leads.then_some(metrics.vote.leader_id.term)
+        elected_term(&self.raft, self.node)
     }
 
     /// Runs until the raft core is gone.
@@ -129,7 +124,13 @@ impl Leadership {
     }
 
     async fn begin(&self, term: u64) -> Result<(), Failure> {
-        self.replica.wait_until(|replica| replica.applied_term() >= term).await;
+        let first_entry = || self.replica.wait_until(|replica| replica.applied_term() >= term);
+        if timeout(FIRST_ENTRY_TIMEOUT, first_entry()).await.is_err() {
+            // Otherwise its heartbeats would keep the followers ready, although none of them can serve a read.
+            self.roster.set_quorum_lost(true);
+            first_entry().await;
+            self.roster.set_quorum_lost(false);
+        }
         let effective = self.raft.with_raft_state(|state| state.membership_state.effective().clone());
         let effective = effective.await.map_err(|error| Failure::Core(error.to_string()))?;
         self.hard_state.learn(&effective);

@@ -4,6 +4,7 @@
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use openraft::async_runtime::WatchReceiver;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::group::Group;
@@ -135,11 +136,30 @@ impl Group {
         self.contact.last_seen().is_some_and(|seen| seen.elapsed() < READY_WITHOUT_LEADER)
     }
 
-    /// Measures how long this node has waited for its leader and for its disk.
+    /// Whether reads would wait long for committed entries, whatever the cause. `passed` is the time since the last tick.
+    /// If all disks hang or are full, nothing commits, and no node is behind.
+    pub(super) fn is_behind(&self, passed: Duration) -> bool {
+        let applied = self.replica.applied_index();
+        let committed = self.hard_state.committed();
+        let (logged, committed) = if self.batcher.term().is_some() {
+            // A leader has all entries. It notes a commit only when it sends it to another member.
+            (u64::MAX, committed.max(applied))
+        } else {
+            // The end of the log would not do: a former leader may have entries there that never commit.
+            let logged = self.raft.metrics().borrow_watched().local_committed.map_or(0, |id| id.index);
+            (logged.max(applied), committed)
+        };
+        let is_log_late = self.log_lag.is_late(logged, committed, passed);
+        let is_store_late = self.store_lag.is_late(applied, committed, passed);
+        is_log_late || is_store_late
+    }
+
+    /// Measures how long this node has waited for its leader, for entries and for its disk.
     pub(super) async fn sample_contact(&self) {
         let mut ticks = ticks(CONTACT_INTERVAL);
         while self.host.next_tick(&mut ticks).await {
             self.contact.tick();
+            self.is_behind(CONTACT_INTERVAL);
             self.members.sync_latency.note_waiting(self.log.first_unwritten(), CONTACT_INTERVAL);
         }
     }

@@ -24,6 +24,7 @@ mod group;
 mod handle;
 mod health;
 mod host;
+mod lag;
 mod leadership;
 mod maintenance;
 mod memory;

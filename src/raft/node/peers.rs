@@ -138,8 +138,7 @@ impl Peers<'_> {
     pub(crate) fn round_trips(self) -> Vec<(NodeId, Duration)> {
         let Group { batcher, leader, members, .. } = &**self.group;
         let membership = leader.membership();
-        let present =
-            membership.nodes().filter(|(id, _)| batcher.term().is_some() && members.is_present(**id));
+        let present = membership.nodes().filter(|(id, _)| batcher.term().is_some() && members.responds(**id));
         present.filter_map(|(id, _)| Some((NodeId(*id), leader.roster.round_trip(*id)?))).collect()
     }
 

@@ -1,6 +1,7 @@
 //! The figures that a node reports: its state, its store, and its metrics.
 
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 use openraft::async_runtime::WatchReceiver;
 
@@ -12,9 +13,6 @@ use crate::raft::read::Contact;
 use crate::raft::status::{Figures, LeaderFigures, Status, StoreStatus};
 use crate::raft::types::LogId;
 
-/// A node is ready while its store lags behind the commit index by at most this many entries.
-const READY_MAX_LAG_ENTRIES: u64 = 1_000;
-
 impl Node {
     /// The role of this node in the cluster, and its position in the log.
     pub fn status(&self) -> Status {
@@ -25,10 +23,6 @@ impl Node {
         let heard = self.group.contact.sample();
         // A small lag is no proof of data: the store may be waiting for its first entry or for a snapshot.
         let has_data = self.group.replica.readable().is_some_and(|store| store.is_initialized());
-        let last_log_index = state.last.map_or(0, |id| id.index);
-        // Its reads would wait for the disk. If all disks hang, nothing commits, and all nodes stay ready.
-        let is_stuck =
-            self.group.members.sync_latency.is_hung() && last_log_index < self.group.hard_state.committed();
         Status {
             node: NodeId(self.host.identity.node),
             cluster: self.host.identity.cluster,
@@ -43,7 +37,7 @@ impl Node {
             },
             term: metrics.current_term,
             leader: heard.map(NodeId),
-            last_log_index,
+            last_log_index: state.last.map_or(0, |id| id.index),
             commit_index: index(metrics.local_committed).max(applied_index),
             applied_index,
             snapshot_index: self.group.sole.as_deref().map_or(index(metrics.snapshot), Sole::snapshot_index),
@@ -55,12 +49,10 @@ impl Node {
             ready: self.group.has_leader()
                 && !self.group.leader.is_blocked()
                 && has_data
-                && !is_stuck
                 // The entry that admits a node may be the last that it gets. Only then does it know its namesake.
                 && self.group.leader.membership().get_node(&self.host.identity.node).is_some()
                 && !self.awaits_replacement()
-                && self.group.replica.applied_index() + READY_MAX_LAG_ENTRIES
-                    >= self.group.hard_state.committed()
+                && !self.group.is_behind(Duration::ZERO)
                 && !self.group.replica.diverged.load(Ordering::Relaxed)
                 && !self.host.is_ending(),
             is_out_of_disk: self.group.batcher.disks.is_out_of_disk(),

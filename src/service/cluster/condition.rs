@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use crate::model::NodeId;
 use crate::raft::{Cluster, MemberStatus};
 
 /// A member is silent after this long without an answer.
@@ -84,10 +85,35 @@ impl Quorum {
     }
 }
 
+/// Names the voters that stop all writes although a majority responds, such as "member 3 has a full disk". `None` if a
+/// quorum can store entries, or if too few voters respond: only that may call for a recovery.
+pub(crate) fn outage(cluster: &Cluster, name: impl Fn(NodeId) -> String) -> Option<String> {
+    let voters = || cluster.members.iter().filter(|member| member.is_voter);
+    let names_in = |state| -> Vec<String> {
+        // Only a leader knows the silence of the others. A new one does not know their logs yet.
+        let known = voters().filter(|member| member.silent.is_some());
+        let members = known.filter(|member| MemberState::of(member, cluster.last_log_index) == state);
+        members.map(|member| name(member.node)).collect()
+    };
+    let storing = [MemberState::Ok, MemberState::Behind, MemberState::Unknown].map(names_in).concat().len();
+    let [full, stuck] = [MemberState::Full, MemberState::Stuck].map(names_in);
+    let quorum = voters().count() / 2 + 1;
+    if storing >= quorum || storing + full.len() + stuck.len() < quorum {
+        return None;
+    }
+    let clause = |names: &[String], one: &str, many: &str| match names {
+        [] => None,
+        [name] => Some(format!("{name} {one}")),
+        [others @ .., last] => Some(format!("{} and {last} {many}", others.join(", "))),
+    };
+    let full = clause(&full, "has a full disk", "have full disks");
+    let stuck = clause(&stuck, "takes no entries", "take no entries");
+    full.into_iter().chain(stuck).reduce(|full, stuck| format!("{full}, and {stuck}"))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::NodeId;
 
     fn member(node: u64) -> MemberStatus {
         MemberStatus {
@@ -144,5 +170,29 @@ mod tests {
         assert_eq!(spare(vec![member(1), member(2), learner]), 0);
         let untold = Cluster { is_of_leader: false, ..cluster(vec![member(1)]) };
         assert_eq!(Quorum::of(&untold), None);
+    }
+
+    /// Goal: a member is blamed only if the quorum needs it, and if its repair would end the outage.
+    #[test]
+    fn an_outage_names_the_members_that_a_quorum_needs() {
+        let cause = |members| outage(&cluster(members), |node| format!("n{node}"));
+        let full = |node| MemberStatus { is_out_of_disk: true, ..member(node) };
+        let silent = |node| MemberStatus { silent: Some(SILENT), ..full(node) };
+        let stuck = |node| MemberStatus { trouble: Some("its disk hangs".into()), ..member(node) };
+        let unknown = |node| MemberStatus { silent: None, matched_index: None, ..member(node) };
+        let unasked = |node| MemberStatus { matched_index: None, ..member(node) };
+        for (members, expected) in [
+            (vec![member(1), silent(2), full(3)], Some("n3 has a full disk")),
+            (vec![full(1), full(2), full(3)], Some("n1, n2 and n3 have full disks")),
+            (vec![member(1), stuck(2), full(3)], Some("n3 has a full disk, and n2 takes no entries")),
+            (vec![full(1)], Some("n1 has a full disk")),
+            (vec![member(1), member(2), full(3)], None),
+            (vec![member(1), unasked(2), full(3)], None),
+            (vec![full(1), silent(2), silent(3)], None),
+            (vec![full(1), unknown(2), unknown(3)], None),
+            (vec![member(1), silent(2), silent(3), MemberStatus { is_voter: false, ..full(4) }], None),
+        ] {
+            assert_eq!(cause(members).as_deref(), expected);
+        }
     }
 }

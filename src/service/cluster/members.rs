@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use tokio::time::Instant;
 
+use super::condition::outage;
 use super::probes::Probes;
 use crate::boxed::boxed;
 use crate::model::{Level, NodeId, Principal};
@@ -25,6 +26,13 @@ pub struct ClusterView {
     pub node: Status,
     /// The cluster.
     pub cluster: Cluster,
+}
+
+impl ClusterView {
+    /// The voters that stop all writes although a majority responds. `name` gives the name of a member.
+    pub(crate) fn outage(&self, name: impl Fn(NodeId) -> String) -> Option<String> {
+        outage(&self.cluster, name)
+    }
 }
 
 /// The members of this node's cluster.

@@ -29,6 +29,8 @@ use crate::telemetry::{Deployment, Signal, dropped, network};
 
 const NOT_READY: Error = Error::Unavailable("the node is not ready to serve");
 
+const DISK_FULL: Error = Error::Unavailable("the node is not ready to serve, and its disk is full");
+
 /// Reads a certificate's expiry.
 pub type ReadExpiry = Box<dyn Fn() -> Timestamp + Send + Sync>;
 
@@ -265,7 +267,7 @@ impl Gate {
         }
     }
 
-    /// Whether the disk takes writes: `ok` or `full`. With a full disk the node stays ready, for it serves reads.
+    /// Whether the disk takes writes: `ok` or `full`. With a full disk the node stays ready while it serves reads.
     pub fn disk(&self) -> &'static str {
         if self.kv().is_ok_and(|kv| kv.is_out_of_disk()) { "full" } else { "ok" }
     }
@@ -282,7 +284,9 @@ impl Gate {
                 "the node does not vote until it has replaced the lost member of its name",
             )),
             // Before the lockout: a node that is still joining does not know the feature level of its cluster.
-            Ok(kv) if !kv.node.status().ready => Some(NOT_READY),
+            Ok(kv) if !kv.node.status().ready => {
+                Some(if kv.is_out_of_disk() { DISK_FULL } else { NOT_READY })
+            }
             Ok(kv) => {
                 let is_waiting = !kv.is_ready() || self.preparing.load(Ordering::Relaxed);
                 kv.accounts.lockout().map(Error::Unavailable).or(is_waiting.then_some(NOT_READY))

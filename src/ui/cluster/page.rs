@@ -11,6 +11,7 @@ use super::shards::Shards;
 use crate::service::{BackupStatus, Error};
 use crate::ui::context::Context;
 use crate::ui::frame::{Frame, Section, page_with};
+use crate::ui::health::Names;
 use crate::ui::notice::{Notice, sentence};
 use crate::ui::visit::Visit;
 use crate::ui::words::number;
@@ -29,6 +30,8 @@ struct ClusterPage {
     rules: Vec<RuleRow>,
     /// Whether the state of the members comes from the leader.
     is_told: bool,
+    /// The members that stop all writes although a majority responds.
+    outage: Option<String>,
     facts: Vec<(&'static str, String)>,
     settings: SettingsForm,
     recovery: Recovery,
@@ -58,6 +61,7 @@ pub(super) async fn render(
     let kv = context.kv()?;
     let (view, latencies) = kv.members.cluster_with_latencies(&visit.principal).await?;
     let node = &view.node;
+    let names = Names::of(&view.cluster);
     let hash = view.cluster.checkpoint.as_ref();
     let facts = vec![
         ("Cluster ID", format!("{:032x}", node.cluster)),
@@ -87,6 +91,7 @@ pub(super) async fn render(
             shards: kv.resharding.several_shards().as_ref().map(Shards::new),
             rules: kv.resharding.known_shards().rules.iter().map(RuleRow::new).collect(),
             is_told: view.cluster.is_of_leader && node.leader.is_some(),
+            outage: view.outage(|node| names.of_node(node)),
             facts,
             settings,
             recovery,

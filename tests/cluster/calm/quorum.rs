@@ -6,6 +6,7 @@ use super::figures::{State, pause};
 use super::group::Group;
 use super::truth::{Says, state_of};
 use crate::harness::cluster::Cluster;
+use crate::harness::eventually;
 
 /// A node says so late that nobody leads it: readiness outlives an election.
 const LEADERLESS: Duration = Duration::from_secs(12);
@@ -61,13 +62,45 @@ fn a_leader_without_a_quorum_blames_only_the_members_that_are_gone() {
     group.kill(followers[0]);
     group.freeze(followers[1]);
     let state = |n| state_of(&group.member(leader).cluster().expect("a status"), group.id(n));
+    let round_trip = format!("kvorum_raft_peer_round_trip_seconds{{peer=\"{}\"", group.id(LEARNER));
     let begun = Instant::now();
     while begun.elapsed() < WATCHED {
         assert_eq!(state(LEARNER), "ok", "after {:?}", begun.elapsed());
+        let status = group.member(leader).cluster().expect("a status");
+        let mut members = status["members"].as_array().expect("a list").iter();
+        let learner = members.find(|member| member["node"] == group.id(LEARNER)).expect("a member");
+        assert!(learner["round_trip_us"].is_u64(), "after {:?}: {learner}", begun.elapsed());
+        let metrics = group.member(leader).get("/metrics").expect("a response").body;
+        assert!(String::from_utf8_lossy(&metrics).contains(&round_trip), "after {:?}", begun.elapsed());
         pause(Duration::from_millis(50));
     }
     assert_eq!([state(followers[0]), state(followers[1])], ["silent", "silent"]);
     // One for each that went, and one that nobody leads.
     group.check_lines(&mark, 3, "without a quorum");
     group.finish();
+}
+
+/// Goal: a replacement that was admitted just before the majority was lost names the way out, whichever voter is left.
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
+fn a_learner_names_the_step_after_a_lost_majority() {
+    for is_leader_left in [false, true] {
+        let mut group = Group::at(Cluster::of(3, 3).with("cluster.replace_after_s", "3600"));
+        group.start_all(0..3);
+        let (leader, followers) = group.roles();
+        let replaced = followers[0];
+        group.kill(replaced);
+        group.empty(replaced);
+        group.start(replaced);
+        eventually("it is a learner", || {
+            (group.member(replaced).cluster()?["role"] == "learner").then_some(())
+        });
+        let mark = group.mark();
+        group.kill(if is_leader_left { followers[1] } else { leader });
+        eventually("the advice", || {
+            let mut lines = group.lines_since(&mark).into_iter().filter(|(n, _)| *n == replaced);
+            lines.find(|(_, line)| line["advice"].to_string().contains("delete all pods"))
+        });
+        group.finish();
+    }
 }

@@ -194,7 +194,7 @@ pub(crate) struct OverviewRequest {}
 /// The answer to a [`OverviewRequest`].
 #[derive(Clone, PartialEq, prost::Message)]
 pub(crate) struct OverviewReply {
-    /// Whether the asked node leads. If not, the other fields are empty.
+    /// Whether the asked node leads, and has committed its first entry.
     #[prost(bool, tag = "1")]
     pub(crate) leads: bool,
     #[prost(uint64, tag = "2")]
@@ -203,6 +203,9 @@ pub(crate) struct OverviewReply {
     pub(crate) commit_index: u64,
     #[prost(message, repeated, tag = "4")]
     pub(crate) members: Vec<MemberOverview>,
+    /// Whether it has won its election. Only then does it know the state of the other members.
+    #[prost(bool, tag = "5")]
+    pub(crate) is_elected: bool,
 }
 
 /// A member, as the leader sees it.
