@@ -267,3 +267,24 @@ fn a_slow_member_catches_up_with_one_snapshot() {
     take_snapshots(3);
     eventually("the log is purged", || (index("purged_index") >= end).then_some(()));
 }
+
+/// Goal: the leader purges its log beside a follower whose disk hangs, as it does beside a stopped one.
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs LD_PRELOAD")]
+fn a_hung_follower_holds_up_no_purge() {
+    let settings = [("snapshot.every_entries", "1"), ("wal.keep_bytes", "0"), ("wal.segment_bytes", "1MiB")];
+    let Slow { places: _places, disks, nodes } = start_on(Cluster::of(3, 3).with_all(&settings));
+    let leader = &nodes[leader_of(&nodes)];
+    let hung = (leader_of(&nodes) + 1) % 3;
+    let index = |name: &str| leader.get("/v1/stats").json()["raft"][name].as_u64().expect("an index");
+    let write = || assert!(leader.put("/v1/kv/k", &[7; 20 << 10]).status < 300);
+    disks[hung].hang();
+    (0..100).for_each(|_| write());
+    let end = index("applied_index");
+    eventually("the log is purged", || {
+        write();
+        (index("purged_index") >= end).then_some(())
+    });
+    disks[hung].take(Duration::ZERO);
+    eventually("it has caught up", || (nodes[hung].get("/v1/kv/k").status == 200).then_some(()));
+}

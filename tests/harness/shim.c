@@ -58,22 +58,28 @@ __attribute__((constructor)) static void begin(void) {
     }
 }
 
-static void take_time(void) {
-    if (sync_path[0] == '\0') return;
+static long sync_delay_ms(void) {
+    if (sync_path[0] == '\0') return 0;
     char text[32];
     int file = open(sync_path, O_RDONLY | O_CLOEXEC);
-    if (file < 0) return;
+    if (file < 0) return 0;
     ssize_t length = read(file, text, sizeof text - 1);
     close(file);
-    if (length <= 0) return;
+    if (length <= 0) return 0;
     text[length] = '\0';
-    long ms = strtol(text, NULL, 10);
-    if (ms <= 0) return;
-    file = open(seen_path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
+    return strtol(text, NULL, 10);
+}
+
+// A negative delay lasts until the file has another one.
+static void take_time(void) {
+    long ms = sync_delay_ms();
+    if (ms == 0) return;
+    int file = open(seen_path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
     if (file >= 0) {
         if (write(file, "x", 1) < 0) abort();
         close(file);
     }
+    for (; ms < 0; ms = sync_delay_ms()) usleep(50000);
     struct timespec left = { ms / 1000, ms % 1000 * 1000000 };
     while (nanosleep(&left, &left) != 0 && errno == EINTR) {}
 }

@@ -50,8 +50,17 @@ impl SlowDisk {
 
     /// From now on each sync takes so much longer.
     pub(crate) fn take(&self, time: Duration) {
+        self.set_delay_ms(time.as_millis() as i64);
+    }
+
+    /// No sync ends before the next call of [`SlowDisk::take`].
+    pub(crate) fn hang(&self) {
+        self.set_delay_ms(-1);
+    }
+
+    fn set_delay_ms(&self, delay_ms: i64) {
         let written = self.0.with_extension("new");
-        std::fs::write(&written, time.as_millis().to_string()).expect("it can be told");
+        std::fs::write(&written, delay_ms.to_string()).expect("it can be told");
         std::fs::rename(&written, &self.0).expect("it can be told");
     }
 

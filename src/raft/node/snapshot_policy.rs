@@ -18,6 +18,9 @@ const RETRY_DELAY: Duration = Duration::from_secs(10);
 /// The node frees segments once they have taken too much space for this long.
 const SHRINK_DELAY: Duration = Duration::from_secs(3);
 
+/// A stuck member is worth a new snapshot once the store has shrunk by this fraction.
+const SHRINK_DIVISOR: u64 = 16;
+
 impl Group {
     /// Takes snapshots by policy, and purges the log behind them.
     pub(super) async fn keep_snapshots(&self) {
@@ -55,7 +58,17 @@ impl Group {
         let entries = self.replica.applied_index().saturating_sub(self.last_snapshot.index.load(Relaxed));
         let age_s = self.last_snapshot.taken.lock().elapsed().as_secs();
         let is_long = entries >= sizes.every_entries || self.bytes_since_snapshot(sizes) >= sizes.every_bytes;
-        self.snapshots.is_damaged() || entries > 0 && (is_long || age_s >= self.snapshot_every_s)
+        let is_wanted = self.is_smaller_snapshot_wanted();
+        self.snapshots.is_damaged() || entries > 0 && (is_long || is_wanted || age_s >= self.snapshot_every_s)
+    }
+
+    /// Whether the store has shrunk while a member is stuck. A new snapshot may fit where the log and the last one do not.
+    fn is_smaller_snapshot_wanted(&self) -> bool {
+        let bytes = self.replica.readings.bytes();
+        let peak_bytes = self.last_snapshot.peak_bytes.fetch_max(bytes, Relaxed);
+        bytes < peak_bytes - peak_bytes / SHRINK_DIVISOR
+            && self.batcher.term().is_some()
+            && self.leader.membership().nodes().any(|(id, _)| self.leader.roster.is_stuck(*id))
     }
 
     /// The log since the last snapshot of the policy.

@@ -4,6 +4,7 @@ mod commits;
 pub(crate) mod convert;
 mod heartbeat;
 mod network;
+mod progress;
 mod replication_spans;
 mod rollback;
 mod roster;

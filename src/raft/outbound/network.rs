@@ -8,7 +8,7 @@
 
 use std::future::Future;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::Ordering;
 use std::task::Poll;
 use std::time::Duration;
 
@@ -26,11 +26,13 @@ use openraft::{OptionalSend, RaftNetworkFactory, RaftNetworkV2};
 use tokio::time::Instant;
 
 use super::heartbeat::HeartbeatSender;
+use super::progress::Progress;
 use super::replication_spans::ReplicationSpans;
 use super::rollback::RollbackDetector;
 use super::roster::{PeerHandle, Roster};
 use super::spare::Spare;
 use super::{commits, convert};
+use crate::boxed::boxed;
 use crate::member::Member;
 use crate::model::Feature;
 use crate::raft::apply::{SnapshotFile, Snapshots};
@@ -62,7 +64,7 @@ pub(crate) struct PeerNetwork {
     purpose: Purpose,
     pub(super) roster: Roster,
     time: Arc<ClusterTime>,
-    hard_state: Arc<HardState>,
+    pub(super) hard_state: Arc<HardState>,
     pub(super) snapshots: Snapshots,
     traces: Arc<EntryTraces>,
     window_bytes: u32,
@@ -113,7 +115,7 @@ impl PeerNetwork {
         self.roster.handle(self.id).ok_or_else(|| CallError::Unsent("no address is known".into()))
     }
 
-    pub(super) fn backoff(&self) -> Arc<PeerBackoff> {
+    fn backoff(&self) -> Arc<PeerBackoff> {
         self.roster.backoff(self.id, self.purpose)
     }
 
@@ -160,7 +162,7 @@ impl PeerNetwork {
         let appends = commits::with_entries(input, Arc::clone(handle.link().commit_wanted()), spare.watch());
         let appends = appends.then(move |request| {
             detector.term.store(request.vote.leader_id.term, Ordering::Relaxed);
-            sending.unanswered.fetch_add(1, Ordering::Relaxed);
+            sending.sent(request.prev_log_id.map_or(0, |id| id.index));
             let mut append = convert::append(&request, &time, &hard_state);
             if let Some(last) = append.entries.last().filter(|_| has_receipts) {
                 append.wants_receipt =
@@ -176,7 +178,7 @@ impl PeerNetwork {
         let answers = self.without_receipts(handle.link().append(&handle.envelope, appends).await?, &peer);
         let answered = Arc::clone(&progress);
         let failing = Arc::clone(backoff);
-        let ended = Arc::clone(backoff);
+        let of_snapshots = self.snapshot_backoff();
         let sender = Arc::clone(&peer);
         let results = answers.map(move |answer| {
             window.answered();
@@ -190,21 +192,53 @@ impl PeerNetwork {
                 }
                 Ok(result)
             });
+            let stored_index = if let Ok(Ok(Some(stored))) = &result { Some(stored.index) } else { None };
+            let has_advanced = answered.answered(stored_index);
             match &result {
-                Ok(_) if answered.is_first() => failing.succeeded(),
+                Ok(_) if answered.is_first() => {
+                    failing.succeeded();
+                    // It no longer needs a snapshot that it has refused.
+                    if has_advanced {
+                        of_snapshots.succeeded();
+                    }
+                }
                 Ok(_) => {}
                 Err(error) => failing.failed(error),
             }
-            answered.unanswered.fetch_sub(1, Ordering::Relaxed);
             result.map_err(failed)
         });
-        let end = stream::poll_fn(move |_| {
-            if !progress.is_complete() {
-                ended.failed(&CallError::Lost("the member closed the replication stream".into()));
+        Ok(self.after_holders(self.until_given_up(results.boxed(), progress, backoff), sender))
+    }
+
+    /// Ends the results with an error if the member closes the stream early, or holds up a purge. Without the error, openraft
+    /// would count the entries as in flight for ever, and never purge them.
+    fn until_given_up(
+        &self,
+        results: Results,
+        progress: Arc<Progress>,
+        backoff: &Arc<PeerBackoff>,
+    ) -> Results {
+        let backoff = Arc::clone(backoff);
+        let held_up = Box::pin(Arc::clone(&progress).holds_up_purge(self.roster.watch_purges()));
+        let mut results = results.take_until(held_up);
+        let mut has_ended = false;
+        stream::poll_fn(move |context| {
+            if has_ended {
+                return Poll::Ready(None);
             }
-            Poll::Ready(None)
-        });
-        Ok(self.after_holders(results.chain(end).boxed(), sender))
+            let next = std::task::ready!(results.poll_next_unpin(context));
+            has_ended = next.is_none();
+            if !has_ended || progress.is_complete() {
+                return Poll::Ready(next);
+            }
+            let error = CallError::Lost(match results.take_result() {
+                Some(()) => "the member is too slow, and the log no longer waits for it".into(),
+                None => "the member closed the replication stream".into(),
+            });
+            backoff.failed(&error);
+            Poll::Ready(Some(Err(failed(error))))
+        })
+        .boxed()
     }
 
     /// Ends the requests when the cluster leaves this feature level, which chooses the kind of connection.
@@ -290,6 +324,9 @@ impl RaftNetworkV2<TypeConfig> for PeerNetwork {
             let results = async move {
                 let backoff = peer.backoff();
                 backoff.ready().await;
+                if peer.roster.is_stuck(peer.id) {
+                    boxed(peer.prepare_full_member()).await;
+                }
                 peer.open(input, &backoff).await.unwrap_or_else(|error| {
                     backoff.failed(&error);
                     stream::iter([Err(failed(error))]).boxed()
@@ -334,31 +371,11 @@ impl RaftNetworkV2<TypeConfig> for PeerNetwork {
             ready = self.ready_for_snapshot(index, bytes) => ready.map_err(failed)?,
             closed = &mut cancel => return Err(StreamingError::Closed(closed)),
         }
-        self.roster.begin_catch_up(self.id, index);
-        let opened = self.snapshots.send(&snapshot.snapshot).await;
-        let installed = match opened {
-            Err(error) => Err(CallError::Unsent(format!("it cannot be read: {error}"))),
-            Ok(sending) => tokio::select! {
-                installed = self.send_snapshot(&vote, sending, option.hard_ttl()) => installed,
-                closed = &mut cancel => return Err(StreamingError::Closed(closed)),
-            },
-        };
-        match installed {
-            Ok(installed) => {
-                self.backoff().reset();
-                tracing::info!(to = self.id, bytes, "a member has installed a snapshot");
-                Ok(SnapshotResponse::new(convert::from_vote(installed.vote)))
+        tokio::select! {
+            installed = self.install(&vote, &snapshot, option.hard_ttl()) => {
+                Ok(SnapshotResponse::new(convert::from_vote(installed.map_err(failed)?.vote)))
             }
-            Err(error) => {
-                // Log it once. `notices` repeats it.
-                if self.backoff().reason().is_none() {
-                    tracing::warn!(to = self.id, bytes, %error, "a member has not installed a snapshot");
-                }
-                self.backoff().failed(&error);
-                self.roster.abort_catch_up(self.id);
-                self.snapshots.verify_current();
-                Err(failed(error).into())
-            }
+            closed = &mut cancel => Err(StreamingError::Closed(closed)),
         }
     }
 
@@ -382,36 +399,6 @@ impl RaftNetworkV2<TypeConfig> for PeerNetwork {
 
 /// The answers to a stream of entries, as openraft takes them.
 type Results = BoxStream<'static, Result<AppendResult<TypeConfig>, RPCError<TypeConfig>>>;
-
-/// The progress of a stream of entries.
-#[derive(Default)]
-struct Progress {
-    /// openraft has no more requests for it.
-    has_ended: AtomicBool,
-    /// Number of requests without an answer.
-    unanswered: AtomicU64,
-    has_begun: AtomicBool,
-}
-
-impl Progress {
-    /// An empty stream that notes the end of the requests.
-    fn end<T>(self: Arc<Self>) -> impl Stream<Item = T> {
-        stream::poll_fn(move |_| {
-            self.has_ended.store(true, Ordering::Relaxed);
-            Poll::Ready(None)
-        })
-    }
-
-    /// Whether this is the first answer.
-    fn is_first(&self) -> bool {
-        !self.has_begun.load(Ordering::Relaxed) && !self.has_begun.swap(true, Ordering::Relaxed)
-    }
-
-    /// Whether all requests were sent and answered.
-    fn is_complete(&self) -> bool {
-        self.has_ended.load(Ordering::Relaxed) && self.unanswered.load(Ordering::Relaxed) == 0
-    }
-}
 
 /// Maps an error for openraft. If the member cannot be reached, openraft waits before the next attempt.
 fn failed(error: CallError) -> RPCError<TypeConfig> {

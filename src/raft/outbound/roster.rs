@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicBool, AtomicU16, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use tokio::sync::watch;
 use tokio::time::Instant;
 
 use crate::member::Member;
@@ -14,6 +15,9 @@ use crate::raft::Transport;
 use crate::raft::peer::message::{Envelope, PeerRequest, PeerResponse, Report};
 use crate::raft::peer::{CallError, Guard, Link, LocalIdentity, PeerBackoff, Purpose, Secret};
 use crate::raft::types::StoredMembership;
+
+/// A member that lags counts as catching up for this long after it has stored further entries.
+const PROGRESS_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The members that this node knows: their addresses, connections and last reports. Clones are cheap and
 /// share them.
@@ -42,6 +46,8 @@ struct Inner {
     acknowledged: Mutex<BTreeMap<u64, Acknowledged>>,
     /// The members that catch up from a snapshot of this node, each with the last index of that snapshot.
     snapshots: Mutex<BTreeMap<u64, u64>>,
+    /// The last entry that this node wants to purge.
+    purge_index: watch::Sender<u64>,
     /// The present leader, this node or another one, has lost its quorum.
     quorum_lost: AtomicBool,
     are_heartbeats_paused: AtomicBool,
@@ -56,6 +62,8 @@ struct Acknowledged {
     term: u64,
     index: u64,
     is_rolled_back: bool,
+    /// When `index` last rose.
+    advanced: Option<Instant>,
 }
 
 /// A heartbeat that a member has accepted. A later one is greater.
@@ -131,6 +139,7 @@ impl Roster {
             acknowledged,
             unanswered: Mutex::default(),
             snapshots: Mutex::default(),
+            purge_index: watch::Sender::new(0),
             quorum_lost: AtomicBool::new(false),
             are_heartbeats_paused: AtomicBool::new(false),
             backoff,
@@ -266,15 +275,16 @@ impl Roster {
     pub(super) fn acknowledged(&self, id: u64, term: u64, index: u64) {
         let mut acknowledged = self.0.acknowledged.lock();
         let known = acknowledged.entry(id).or_default();
+        let now = Instant::now();
         if known.term < term {
-            *known = Acknowledged { term, index, is_rolled_back: false };
-        } else if known.term == term {
-            known.index = known.index.max(index);
+            *known = Acknowledged { term, index, is_rolled_back: false, advanced: Some(now) };
+        } else if known.term == term && known.index < index {
+            (known.index, known.advanced) = (index, Some(now));
         }
         drop(acknowledged);
         // This counts as an answer. Version 0.4 and earlier answer heartbeats only after their syncs.
         if let Some((at, _)) = self.0.answers.lock().get_mut(&id) {
-            *at = Instant::now();
+            *at = now;
         }
     }
 
@@ -287,15 +297,38 @@ impl Roster {
         self.0.snapshots.lock().remove(&id);
     }
 
-    /// The lowest index from which a member that has got a snapshot goes on. A member counts until it has passed
-    /// `newest`, or has not responded for `timeout`.
+    /// The lowest index from which a member goes on that makes progress, or has got a snapshot. The latter counts until it has
+    /// passed `newest`, or has not responded for `timeout`, and not while its disk takes nothing.
     pub(crate) fn catch_up_index(&self, newest: u64, timeout: Duration) -> Option<u64> {
         let mut snapshots = self.0.snapshots.lock();
         snapshots.retain(|id, index| {
             *index = self.0.acknowledged.lock().get(id).map_or(*index, |known| known.index.max(*index));
             self.last_answer(*id).is_some_and(|at| at.elapsed() < timeout) && *index <= newest
         });
-        snapshots.values().min().copied()
+        let has_disk =
+            |id: u64| self.report(id).is_none_or(|report| !report.out_of_disk && !report.has_hung_disk);
+        let of_snapshots = snapshots.iter().filter(|(id, _)| has_disk(**id)).map(|(_, index)| *index).min();
+        let acknowledged = self.0.acknowledged.lock();
+        let advancing = acknowledged
+            .values()
+            .filter(|known| known.advanced.is_some_and(|at| at.elapsed() < PROGRESS_TIMEOUT));
+        advancing.map(|known| known.index).chain(of_snapshots).min()
+    }
+
+    /// Whether a member has failed to take its snapshot, or takes no entries because its disk is full.
+    pub(crate) fn is_stuck(&self, id: u64) -> bool {
+        self.trouble(id, Purpose::Snapshots).is_some()
+            || self.report(id).is_some_and(|report| report.out_of_disk)
+                && self.trouble(id, Purpose::Entries).is_some()
+    }
+
+    /// Notes that the log up to `index` is to be purged.
+    pub(crate) fn announce_purge(&self, index: u64) {
+        self.0.purge_index.send_modify(|announced| *announced = index.max(*announced));
+    }
+
+    pub(super) fn watch_purges(&self) -> watch::Receiver<u64> {
+        self.0.purge_index.subscribe()
     }
 
     /// This node, and the members that have acknowledged the entry at `index` to it as the leader of `term`.
