@@ -12,7 +12,7 @@ use super::table::Lookup;
 use crate::model::code::Code;
 use crate::model::{
     Access, Command, Database, HashSlot, Key, KeyScope, Mutation, PopId, Principal, Receipts, Timestamp,
-    Version, Victims,
+    Version, Victims, WriteKind,
 };
 
 /// An upper bound for the encoding of a word, or of a watched key, without its bytes.
@@ -247,6 +247,17 @@ impl Batch {
             calls.push(Call { spec: lookup.find(&request).ok()?, request });
         }
         Some(calls)
+    }
+
+    /// The kind of its writes, if they add no data. Only an evaluation can tell whether they do.
+    pub(crate) fn least_kind(&self) -> WriteKind {
+        let kind = |call: &Call<'_>| match call.spec {
+            spec if spec.flags.has(Flags::FLUSHES) => WriteKind::Flush,
+            spec if spec.may_write() => WriteKind::Delete,
+            _ => WriteKind::Empty,
+        };
+        let of_receipts = self.terms.receipts.as_ref().map(|_| WriteKind::Other);
+        self.calls().iter().flatten().map(kind).chain(of_receipts).max().unwrap_or(WriteKind::Empty)
     }
 
     /// Whether it may need the interpreter.

@@ -296,6 +296,7 @@ impl Evaluation<'_, '_> {
         if has_origin {
             self.view.end_origin();
         }
+        self.view.check_log_room()?;
         self.view.check_space(self.terms.free_bytes, drains)?;
         self.view.check_victims(self.terms.victims)?;
         if self.output.is_overfull() {

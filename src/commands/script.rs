@@ -63,7 +63,11 @@ pub(super) fn run(
     view.rights().as_role(Role::Reader).map_err(Fault::Denied)?;
     if scripting == Scripting::Load {
         let is_pinned = view.rights().as_role(Role::Editor).is_ok();
-        output.bulk(add(request.share(2), is_pinned, view, leader)?.as_bytes());
+        let (sha, addition) = check(&request.share(2), is_pinned, view, leader)?;
+        if let Some(addition) = addition {
+            view.change_registry(addition);
+        }
+        output.bulk(sha.as_bytes());
         return Ok(true);
     }
     let (program, header) = match scripting {
@@ -124,7 +128,13 @@ fn find_script(
         let source = view.registry().script(&sha).ok_or(NO_SCRIPT)?.source.clone();
         (sha, source)
     } else {
-        (add(request.share(1), false, view, leader)?, request.share(1))
+        let source = request.share(1);
+        let (sha, addition) = check(&source, false, view, leader)?;
+        // On full disks the script runs without being cached, so that one which only reads needs no space.
+        if let Some(addition) = addition.filter(|_| view.log_room.is_none()) {
+            view.change_registry(addition);
+        }
+        (sha, source)
     };
     let header = lua::header(&source)?;
     Ok((Program::Script { sha, source }, header))
@@ -149,24 +159,28 @@ fn key_count(request: &Request<'_>) -> Result<usize, Failure> {
     Ok(count)
 }
 
-/// Adds a script to the registry if it compiles, and returns its name.
-fn add(source: Bytes, is_pinned: bool, view: &mut View<'_>, leader: &Leader<'_>) -> Result<String, Failure> {
+/// Checks that a script compiles. Returns its name, and the change that adds it if the registry lacks it.
+fn check(
+    source: &Bytes,
+    is_pinned: bool,
+    view: &View<'_>,
+    leader: &Leader<'_>,
+) -> Result<(String, Option<RegistryChange>), Failure> {
     if source.len() > MAX_SCRIPT_BYTES {
         return Err(Failure::new(format!("ERR a script may have at most {MAX_SCRIPT_BYTES} bytes")));
     }
-    let sha = sha1_hex(&source);
+    let sha = sha1_hex(source);
     if view.registry().script(&sha).is_some_and(|known| known.is_pinned || !is_pinned) {
-        return Ok(sha);
+        return Ok((sha, None));
     }
     if is_pinned && !view.registry().can_pin(source.len()) {
         return Err(Failure::new(format!(
             "ERR at most {MAX_PINNED_SCRIPTS} scripts or {MAX_PINNED_BYTES} bytes can be loaded: run SCRIPT FLUSH"
         )));
     }
-    lua::header(&source)?;
-    lua::compile(&sha, &source, leader.scripts.max_memory_bytes).map_err(|stop| stopped(stop, leader))??;
-    view.change_registry(RegistryChange::AddScript { source, is_pinned });
-    Ok(sha)
+    lua::header(source)?;
+    lua::compile(&sha, source, leader.scripts.max_memory_bytes).map_err(|stop| stopped(stop, leader))??;
+    Ok((sha, Some(RegistryChange::AddScript { source: source.clone(), is_pinned })))
 }
 
 impl Server<'_, '_> {

@@ -72,6 +72,18 @@ impl Ballast {
         Ok(kept > 0)
     }
 
+    /// Frees all but the space for marks, if that covers `missing_bytes`. Returns whether it did. The snapshot of a flushed
+    /// store may take half of the space for marks too.
+    pub(crate) fn give_for_snapshot(&self, missing_bytes: u64) -> io::Result<bool> {
+        let kept = self.bytes()?;
+        let rests = [Ballast::MARKS_BYTES, Ballast::MARKS_BYTES / 2];
+        let Some(rest) = rests.into_iter().find(|rest| kept.saturating_sub(*rest) >= missing_bytes.max(1))
+        else {
+            return Ok(false);
+        };
+        self.keep(rest).map(|()| true)
+    }
+
     /// Runs `work`. If the disk is full, frees `bytes` and runs it once more.
     ///
     /// # Errors

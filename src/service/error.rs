@@ -94,7 +94,7 @@ pub enum Error {
     #[error("{}", .0.as_ref().map_or_else(|| NO_MEMORY.to_owned(), |advice| format!("the {}{advice}", Failure::BEFORE_ADVICE)))]
     OutOfMemory(Option<String>),
     /// The log cannot grow: the disk is full.
-    #[error("the disk is full: writes are rejected until there is free space")]
+    #[error("{}", Failure::FULL_DISK)]
     OutOfDisk,
     /// No leader is known.
     #[error("the cluster has no leader")]

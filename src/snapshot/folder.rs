@@ -211,14 +211,13 @@ impl Folder {
         Ok(Receiving::new(self.temporary()?, bytes))
     }
 
-    /// Frees the space that is reserved for a snapshot on a full disk. The space for marks stays reserved.
+    /// Frees the space that is reserved for a snapshot on a full disk, if it covers `missing_bytes`. Returns whether it did.
     ///
     /// # Errors
     /// [`Error::Io`].
-    pub fn use_ballast(&self) -> Result<(), Error> {
+    pub(crate) fn use_ballast(&self, missing_bytes: u64) -> Result<bool, Error> {
         let ballast = Ballast::new(Arc::clone(&self.disk), self.dir.parent().unwrap_or(&self.dir));
-        let used = ballast.bytes().and_then(|kept| ballast.give(kept.saturating_sub(Ballast::MARKS_BYTES)));
-        used.map(drop).map_err(Error::io("using the reserved space in", &self.dir))
+        ballast.give_for_snapshot(missing_bytes).map_err(Error::io("using the reserved space in", &self.dir))
     }
 
     /// Verifies a received snapshot and adds it to the folder.

@@ -80,6 +80,10 @@ mod tests {
         assert_eq!((title.as_str(), text.as_str()), ("The cluster has no leader", "Nothing was changed."));
         let (title, text) = shown(Error::OutOfDisk);
         assert_eq!(title, "The disk is full");
-        assert_eq!(text, "Writes are rejected until there is free space. Nothing was changed.");
+        assert_eq!(
+            text,
+            "Writes are rejected until there is free space. A backup to another disk still works, and a flush frees \
+             the space. Nothing was changed."
+        );
     }
 }

@@ -375,6 +375,21 @@ impl Wal {
         admission::admit(shared, spares, bytes, urgency, is_free)
     }
 
+    /// Notes that an append was refused which cannot be given up. The disk then counts as full until it has its headroom.
+    pub(crate) fn note_refusal(&self) {
+        self.handle.spares.note_lack();
+    }
+
+    /// The bytes that the existing segments take for appends of this urgency.
+    pub(crate) fn room_bytes(&self, urgency: Urgency) -> u64 {
+        admission::room_bytes(&self.handle.shared, &self.handle.spares, urgency)
+    }
+
+    /// The size of the reserve, which ordinary appends leave.
+    pub(crate) fn reserve_bytes(&self) -> u64 {
+        admission::reserve_bytes(self.handle.spares.segment_bytes())
+    }
+
     /// The failure that stopped the log, if any.
     pub fn poisoned(&self) -> Option<Error> {
         self.inner(|inner| inner.poisoned.clone())

@@ -75,7 +75,7 @@ pub(super) struct Spares {
     identity: Identity,
     /// The usual length of a segment, as of the last request.
     segment_bytes: AtomicU64,
-    /// The missing resource, until enough of it is free again. Only the thread changes it.
+    /// The missing resource, until enough of it is free again. It changes only under the lock of `state`.
     lack: LackCell,
     state: Mutex<State>,
     changed: Condvar,
@@ -197,6 +197,15 @@ impl Spares {
 
     pub(super) fn lack(&self) -> Option<Lack> {
         self.lack.get()
+    }
+
+    /// Begins a lack of space, although the next segment of the usual length is ready.
+    pub(super) fn note_lack(&self) {
+        let _state = self.state.lock();
+        if self.lack().is_none() {
+            self.lack.set(Some(Lack::Space));
+            self.changed.notify_all();
+        }
     }
 
     /// How often a lack began.

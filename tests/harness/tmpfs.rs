@@ -40,6 +40,13 @@ impl Tmpfs {
         }
     }
 
+    /// Takes all free space but `bytes`.
+    pub fn fill_leaving(&self, bytes: u64) {
+        self.fill();
+        let file = fs::File::options().write(true).open(self.0.join("fill")).expect("it was filled");
+        file.set_len(file.metadata().expect("its length").len() - bytes).expect("it shrinks");
+    }
+
     /// Frees the space that [`Tmpfs::fill`] took.
     pub fn clear(&self) {
         fs::remove_file(self.0.join("fill")).expect("it was filled");

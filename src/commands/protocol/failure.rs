@@ -54,6 +54,9 @@ impl Failure {
         Failure::coded(Code::OutOfMemory, "OOM command not allowed when used memory > 'maxmemory'.");
     /// In the errors of every interface, the advice for a full store follows these words.
     pub(crate) const BEFORE_ADVICE: &str = "store is full: ";
+    /// The error of every interface for a full disk.
+    pub(crate) const FULL_DISK: &str = "the disk is full: writes are rejected until there is free space. A backup to \
+         another disk still works, and a flush frees the space";
     /// Clients know the first words.
     pub(crate) const CONTAINER_FULL: Failure = Failure::coded(
         Code::OutOfMemory,
@@ -172,6 +175,7 @@ impl From<Fault> for Failure {
             ),
             Fault::OutOfMemory(limits) => Failure::full_store(limits.advice()),
             Fault::ContainerFull => Failure::CONTAINER_FULL,
+            Fault::DiskFull => Failure::with_code(Code::OutOfDisk, format!("MISCONF {}", Failure::FULL_DISK)),
             Fault::CrossSlot => Failure::CROSS_SLOT,
             Fault::Misrouted(_) | Fault::Denied(Denial::Misrouted) => {
                 Failure::coded(Code::Unavailable, "TRYAGAIN the hash slot is moving to another shard")

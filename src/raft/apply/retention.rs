@@ -39,9 +39,9 @@ pub(crate) struct Kept {
 }
 
 impl Kept {
-    /// The part of a purge up to `index` that undo allows. `None` if undo replays the log from its start.
-    pub(crate) fn limit_purge(&self, index: u64) -> Option<u64> {
-        self.undo.map_or(Some(index), |undo| (undo > 0).then(|| undo.min(index)))
+    /// The part of a purge up to `index` that undo allows.
+    pub(crate) fn limit_purge(&self, index: u64) -> u64 {
+        self.undo.map_or(index, |undo| undo.min(index))
     }
 }
 
@@ -78,7 +78,7 @@ impl Retention {
         self.bases().first().copied()
     }
 
-    /// The space that [`Retention::drop_older`] would free.
+    /// The size of all snapshots but the newest.
     pub(super) fn older_bytes(&self) -> u64 {
         self.snapshots.lock().iter().rev().skip(1).map(|base| base.bytes).sum()
     }
@@ -132,10 +132,13 @@ impl Retention {
         held
     }
 
-    /// Removes all snapshots but the newest whole one. Blocks.
-    pub(super) fn drop_older(&self) -> Result<(), Error> {
+    /// Removes the snapshots that end before `index`, but not the newest whole one. Blocks.
+    pub(super) fn drop_before(&self, index: u64) -> Result<(), Error> {
         let _removing = self.removing.lock();
-        self.folder.retain(1).and_then(|_| self.refresh())
+        self.refresh()?;
+        let spared: Vec<u64> =
+            self.snapshots.lock().iter().map(|base| base.index).filter(|at| *at >= index).collect();
+        self.folder.retain_with(1, &spared).and_then(|_| self.refresh())
     }
 
     fn refresh(&self) -> Result<(), Error> {

@@ -85,9 +85,9 @@ enum Health {
 pub(crate) struct Permit(#[expect(dead_code, reason = "it is held, not looked at")] OwnedSemaphorePermit);
 
 /// The state of the store at the index where a snapshot begins.
-struct Marked {
-    globals: Globals,
-    meta: Meta,
+pub(super) struct Marked {
+    pub(super) globals: Globals,
+    pub(super) meta: Meta,
 }
 
 impl Snapshots {
@@ -152,9 +152,9 @@ impl Snapshots {
         self.0.retention.trim(self.0.free_memory_bytes.load(Ordering::Relaxed))
     }
 
-    /// Removes all snapshots but the newest whole one. Blocks.
-    pub(crate) fn drop_older(&self) -> Result<(), snapshot::Error> {
-        self.0.retention.drop_older()
+    /// Removes the snapshots that end before `index`, but not the newest whole one. Blocks.
+    pub(crate) fn drop_before(&self, index: u64) -> Result<(), snapshot::Error> {
+        self.0.retention.drop_before(index)
     }
 
     /// The size of all snapshots but the newest.
@@ -290,7 +290,7 @@ impl Snapshots {
     }
 
     /// Runs blocking work that needs the permit and begins between two entries.
-    async fn with_permit<T: Send + 'static>(
+    pub(super) async fn with_permit<T: Send + 'static>(
         &self,
         permit: Permit,
         replica: &Arc<Replica>,
@@ -308,13 +308,16 @@ impl Snapshots {
         task.await.unwrap_or_else(|panic| std::panic::resume_unwind(panic.into_panic()))
     }
 
-    fn take_now(&self, replica: &Replica, entry_lock: OwnedMutexGuard<()>) -> Result<Snapshot, TakeError> {
+    /// The progress of a new snapshot, which [`Snapshots::stop`] cancels.
+    pub(super) fn begin_progress(&self) -> Result<Arc<Progress>, TakeError> {
         let progress = Arc::new(Progress::default());
         *self.0.progress.lock() = Arc::clone(&progress);
         // `stop` sets this flag before it cancels the present snapshot.
-        if self.0.stopping.load(Ordering::SeqCst) {
-            return Err(TakeError::Stopping);
-        }
+        if self.0.stopping.load(Ordering::SeqCst) { Err(TakeError::Stopping) } else { Ok(progress) }
+    }
+
+    fn take_now(&self, replica: &Replica, entry_lock: OwnedMutexGuard<()>) -> Result<Snapshot, TakeError> {
+        let progress = self.begin_progress()?;
         let marked = self.mark(replica)?;
         drop(entry_lock);
         let stopwatch = Stopwatch::start();
@@ -354,7 +357,7 @@ impl Snapshots {
 
     /// Marks the state of the store for a snapshot. Call this between two entries. `None` if the newest
     /// snapshot has the same state and is not known to be damaged.
-    fn mark(&self, replica: &Replica) -> Result<Option<Marked>, TakeError> {
+    pub(super) fn mark(&self, replica: &Replica) -> Result<Option<Marked>, TakeError> {
         let applied = replica.applied.lock();
         let is_new = |last: &LogId| self.index() != Some(last.index) || self.is_damaged();
         let Some(last) = replica.staging.snapshot_position(applied.last).filter(is_new) else {
@@ -409,27 +412,6 @@ impl Snapshots {
         let path = file.path.clone();
         let opened = spawn_blocking(move || folder.send(&path)).await;
         opened.map_err(|panic| panic.to_string())?.map_err(|error| error.to_string())
-    }
-
-    /// Reserves space for a snapshot that a member is about to send. Blocks.
-    pub(crate) fn receive(&self, bytes: u64) -> Result<Receiving, snapshot::Error> {
-        match self.0.folder.receive(bytes) {
-            // The new snapshot will replace this node's own ones. So it may use the reserved space, and then
-            // the space of the older snapshot.
-            Err(snapshot::Error::NoSpace { .. }) => {
-                self.0.folder.use_ballast()?;
-                self.0.folder.receive(bytes).or_else(|_| {
-                    self.drop_older()?;
-                    self.0.folder.receive(bytes)
-                })
-            }
-            received => received,
-        }
-    }
-
-    /// Frees the space that is reserved for a snapshot on a full disk. Blocks.
-    pub(crate) fn use_ballast(&self) -> Result<(), snapshot::Error> {
-        self.0.folder.use_ballast()
     }
 
     /// Verifies a snapshot that has arrived completely, and adds it to the folder. Blocks.

@@ -1,6 +1,6 @@
 //! The state of the members' disks, as far as the leader has to act on it.
 //!
-//! **Full disks.** The leader refuses writes that no quorum could store.
+//! **Full disks.** The leader refuses writes that no quorum could store, and holds them back while the quorum frees space.
 //!
 //! **A slow disk of the leader** costs no vote and no term: heartbeats do not wait for it, and writes go on
 //! with the disks of the others. But the leader applies an entry only once its own disk has it, so answers
@@ -8,34 +8,90 @@
 //! for slow and fast are apart, so that two similar disks do not take turns. If all disks are slow, nothing
 //! changes. The time counts anew in each term, so leadership moves for this reason at most once in that time.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
+use openraft::Membership;
 use openraft::async_runtime::WatchReceiver;
 use tokio::time::Instant;
 
 use super::membership::{Members, PRESENCE_TIMEOUT};
 use super::sync_latency::FAST_US;
+use crate::member::Member;
 use crate::raft::log::{HardState, is_quorum};
 use crate::raft::outbound::Roster;
+use crate::raft::propose::QuorumDisks;
 
-/// The voters with full disks, if the others that have answered lately are too few for a quorum. `None` also
-/// if too few voters answer at all: that is another trouble.
-pub(crate) fn full_disks(
-    hard_state: &HardState,
-    roster: &Roster,
-    (own, own_is_full): (u64, bool),
-) -> Option<BTreeSet<u64>> {
-    let membership = hard_state.membership()?;
-    let voters: Vec<u64> = membership.voter_ids().collect();
-    let state =
-        |id: u64| if id == own { Some(own_is_full) } else { roster.has_full_disk(id, PRESENCE_TIMEOUT) };
-    let voters_whose = |state_is: fn(bool) -> bool| -> BTreeSet<u64> {
-        voters.iter().copied().filter(|id| state(*id).is_some_and(state_is)).collect()
-    };
-    let answering = voters_whose(|_| true);
-    let with_space = voters_whose(|is_full| !is_full);
-    let is_blocked = is_quorum(&membership, &answering) && !is_quorum(&membership, &with_space);
-    is_blocked.then(|| voters_whose(|is_full| is_full))
+/// The disks of the voters that have answered this leader lately.
+pub(crate) struct VoterDisks {
+    membership: Arc<Membership<u64, Member>>,
+    own: u64,
+    others: BTreeMap<u64, VoterDisk>,
+}
+
+struct VoterDisk {
+    /// It can free no more space.
+    is_full: bool,
+    /// As in its report.
+    room_bytes: Option<u64>,
+    applied: u64,
+}
+
+impl VoterDisks {
+    /// `None` before the first membership.
+    pub(crate) fn of(hard_state: &HardState, roster: &Roster) -> Option<VoterDisks> {
+        let membership = hard_state.membership()?;
+        let own = roster.me().node;
+        let disk = |id| {
+            let is_full = roster.has_full_disk(id, PRESENCE_TIMEOUT)?;
+            let report = roster.report(id).unwrap_or_default();
+            let room_bytes = report.log_room_bytes.or((!is_full).then_some(u64::MAX));
+            Some((id, VoterDisk { is_full, room_bytes, applied: report.applied }))
+        };
+        let others = membership.voter_ids().filter(|id| *id != own).filter_map(disk).collect();
+        Some(VoterDisks { membership, own, others })
+    }
+
+    /// The state of the other members that this leader needs. If too few of them answer, that is another trouble.
+    pub(crate) fn state(&self) -> QuorumDisks {
+        if !self.has_quorum(|_| true)
+            || self.has_quorum(|disk| !disk.is_full && disk.room_bytes == Some(u64::MAX))
+        {
+            QuorumDisks::Open
+        } else if self.has_quorum(|disk| !disk.is_full) {
+            QuorumDisks::MakeRoom
+        } else {
+            QuorumDisks::Full
+        }
+    }
+
+    /// The space of the best quorum among the members that have applied the log up to `last_index`.
+    pub(crate) fn room_bytes(&self, last_index: u64) -> Option<u64> {
+        let has_quorum = |bytes: &u64| {
+            self.has_quorum(|disk| disk.applied >= last_index && disk.room_bytes >= Some(*bytes))
+        };
+        self.others.values().filter_map(|disk| disk.room_bytes).chain([u64::MAX]).filter(has_quorum).max()
+    }
+
+    pub(crate) fn full_members(&self) -> BTreeSet<u64> {
+        self.others_whose(|disk| disk.is_full)
+    }
+
+    /// Whether the other voters can elect a leader without this one.
+    pub(crate) fn can_elect(&self) -> bool {
+        is_quorum(&self.membership, &self.others_whose(|_| true))
+    }
+
+    /// Whether this node and the others with such a disk are a quorum.
+    fn has_quorum(&self, is_counted: impl Fn(&VoterDisk) -> bool) -> bool {
+        let mut voters = self.others_whose(is_counted);
+        voters.insert(self.own);
+        is_quorum(&self.membership, &voters)
+    }
+
+    fn others_whose(&self, is_counted: impl Fn(&VoterDisk) -> bool) -> BTreeSet<u64> {
+        self.others.iter().filter(|(_, disk)| is_counted(disk)).map(|(id, _)| *id).collect()
+    }
 }
 
 impl Members {

@@ -19,7 +19,7 @@ mod stop_grants;
 mod sync_latency;
 
 pub(crate) use admin::{TRANSFER_TIMEOUT, matched};
-pub(crate) use disks::full_disks;
+pub(crate) use disks::VoterDisks;
 pub(crate) use latency::{Latencies, Latency, NOT_APPLIED};
 pub(crate) use membership::{Members, MembersConfig, elected_term};
 pub(crate) use notices::{NO_QUORUM_ADVICE, Notices};

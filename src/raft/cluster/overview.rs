@@ -192,6 +192,7 @@ impl Members {
             fsync_p99_us: self.sync_latency.p99_us(),
             out_of_disk: self.leader.batcher.disks.is_out_of_disk(),
             free_disk_bytes: *self.free_disk_bytes.lock(),
+            log_room_bytes: Some(self.leader.batcher.disks.own_room_bytes()),
             capacity_bytes: Some(estimate.bytes).filter(|bytes| *bytes < u64::MAX),
             sole_capacity_bytes: Some(estimate.sole_bytes).filter(|bytes| *bytes != estimate.bytes),
             advised_bytes: memory.advised_bytes(),

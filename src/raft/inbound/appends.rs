@@ -5,9 +5,10 @@
 //! ```
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::Poll;
 
+use bytes::Bytes;
 use futures_util::stream::BoxStream;
 use futures_util::{StreamExt, stream};
 use openraft::EntryPayload;
@@ -18,7 +19,7 @@ use tokio::time::Duration;
 use tonic::{Code, Status};
 
 use super::dispatcher::{MemberHandles, note};
-use crate::model::codec;
+use crate::model::{WriteKind, codec};
 use crate::raft::apply::Raft;
 use crate::raft::log::HardState;
 use crate::raft::outbound::convert;
@@ -34,9 +35,6 @@ const MAX_STREAM_APPENDS: usize = 64;
 
 /// How often a waiting append checks whether the log has space.
 const SPACE_CHECK_INTERVAL: Duration = Duration::from_millis(2);
-
-/// Longest entry without transactions. Longer entries are not decoded to find out.
-const MAX_EMPTY_ENTRY_BYTES: usize = 16 << 10;
 
 impl MemberHandles {
     /// Accepts entries. The answers come in order, each once its entries are on disk.
@@ -63,11 +61,11 @@ impl MemberHandles {
                 async move {
                     let append = append.ok()?;
                     note(&barrier, &append);
-                    let grant = reserve_space(&wal, &append).await;
+                    let grant = reserve_space(&wal, &append, barrier.replica.applied_index()).await;
                     // A log that closes has no space either.
                     let is_refused = grant.is_none() && !closing.load(Ordering::Relaxed);
-                    if is_refused && !was_refused.swap(true, Ordering::Relaxed) {
-                        tracing::warn!("this node rejects entries from the leader: its disk is full");
+                    if is_refused {
+                        note_refusal(&wal, &was_refused);
                     }
                     let grant = grant?;
                     if grant.is_some() {
@@ -135,6 +133,14 @@ impl MemberHandles {
     }
 }
 
+/// An entry that needs a segment of its own may be the first sign of a full disk.
+fn note_refusal(wal: &Wal, was_refused: &AtomicBool) {
+    wal.note_refusal();
+    if !was_refused.swap(true, Ordering::Relaxed) {
+        tracing::warn!("this node rejects entries from the leader: its disk is full");
+    }
+}
+
 /// The receipt for an append that wants one. Lease reads allow for its entries from now on.
 fn receipt(hard_state: &HardState, append: &message::Append) -> Option<message::Appended> {
     let last =
@@ -170,36 +176,54 @@ fn feed_raft(raft: Raft, appends: Appends, results: mpsc::UnboundedSender<Result
     let _ = results.send(raft.stream_append(some).boxed());
 }
 
-/// Reserves space in the log for an append; `None` if there is none and none will come soon. An append
-/// without entries needs no space.
+/// Reserves space in the log for the entries of an append; `None` if there is none and none will come soon. Entries before
+/// `applied` need no space, because the node has them already.
 ///
-/// The last space of a full disk is a reserve for entries that the cluster itself needs. Ordinary entries get
-/// the space above the reserve. Raft needs entries in order, so the first entry of a new leader may have to
-/// wait for them.
-async fn reserve_space(wal: &Wal, append: &message::Append) -> Option<Option<Grant>> {
-    if append.entries.is_empty() {
+/// The last space of a full disk is a reserve, of which each entry gets the share of its kind. Raft needs entries in order,
+/// so the first entry of a new leader may have to wait for ordinary ones.
+async fn reserve_space(wal: &Wal, append: &message::Append, applied: u64) -> Option<Option<Grant>> {
+    let entries = &append.entries[append.entries.partition_point(|entry| entry.id.index < applied)..];
+    if entries.is_empty() {
         return Some(None);
     }
-    let payload_bytes = append.entries.iter().map(|entry| entry.payload.len()).sum();
-    let bytes = append_bytes(append.entries.len(), payload_bytes);
-    let mut urgency = Urgency::Ordinary;
+    if let Some(grant) = admit(wal, entries, Urgency::Ordinary).await {
+        return Some(Some(grant));
+    }
+    // Each entry must fit behind those before it. The end of a run of one urgency decides for that run.
+    let urgencies: Vec<Urgency> = entries.iter().map(|entry| urgency(&entry.payload)).collect();
+    let mut count = 0;
+    let mut grant = None;
+    for run in urgencies.chunk_by(|one, next| one == next) {
+        count += run.len();
+        drop(grant.take());
+        grant = Some(admit(wal, &entries[..count], run[0]).await?);
+    }
+    Some(grant)
+}
+
+async fn admit(wal: &Wal, entries: &[message::Entry], urgency: Urgency) -> Option<Grant> {
+    let bytes = append_bytes(entries.len(), entries.iter().map(|entry| entry.payload.len()).sum());
     loop {
         match wal.admit(bytes, urgency) {
-            Admission::Granted(grant) => return Some(Some(grant)),
+            Admission::Granted(grant) => return Some(grant),
             Admission::Later => tokio::time::sleep(SPACE_CHECK_INTERVAL).await,
-            Admission::Refused if urgency == Urgency::Ordinary && is_needed(append) => {
-                urgency = Urgency::Needed;
-            }
             Admission::Refused => return None,
         }
     }
 }
 
-/// Whether the reserve may be used for all these entries: none has a transaction.
-fn is_needed(append: &message::Append) -> bool {
-    append.entries.iter().all(|entry| {
-        entry_codec::is_of_raft(&entry.payload)
-            || entry.payload.len() <= MAX_EMPTY_ENTRY_BYTES
-                && codec::decode(&entry.payload).is_ok_and(|entry| entry.transactions.is_empty())
-    })
+fn urgency(payload: &Bytes) -> Urgency {
+    if entry_codec::is_of_raft(payload) {
+        return Urgency::Needed;
+    }
+    let adds_no_data = codec::decode_any(payload).is_ok_and(|(entry, round)| {
+        let of_round = round.map(|round| WriteKind::of_mutations(&round.mutations));
+        entry
+            .transactions
+            .iter()
+            .map(WriteKind::of_transaction)
+            .chain(of_round)
+            .all(|kind| kind < WriteKind::Other)
+    });
+    if adds_no_data { Urgency::Removal } else { Urgency::Ordinary }
 }

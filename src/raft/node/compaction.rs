@@ -8,7 +8,6 @@ use openraft::async_runtime::WatchReceiver;
 use tokio::time::{Instant, timeout_at};
 
 use super::group::Group;
-use crate::boxed::spawn_blocking;
 use crate::clock::Stopwatch;
 use crate::raft::AdminError;
 use crate::raft::apply::{Snapshot, SnapshotPermit};
@@ -31,15 +30,15 @@ impl Group {
     /// purged.
     pub(super) async fn snapshot_and_purge(&self) -> Result<(), AdminError> {
         let _turn = self.policy_turn.write().await;
-        let index = self.take_snapshot().await?;
+        let index = self.take_snapshot(self.snapshots.take(&self.replica)).await?;
         let kept = self.snapshots.trim().await.map_err(|error| AdminError::Failed(error.to_string()))?;
-        let Some(older) = kept.fallback.and_then(|fallback| kept.limit_purge(fallback)) else {
+        let Some(older) = kept.fallback.map(|fallback| kept.limit_purge(fallback)) else {
             return Ok(());
         };
         let sizes = self.disk_sizes();
         let behind =
             |bytes| self.log.index_behind(bytes).unwrap_or(0).max(index.saturating_sub(sizes.keep_entries));
-        // Without these entries, the member would need another snapshot as soon as it has loaded one.
+        // Without these entries, a member that catches up would need a snapshot, or another one as soon as it has loaded one.
         let needed = self.leader.roster.catch_up_index(index, CATCH_UP_TIMEOUT);
         let needed = needed.filter(|needed| *needed >= behind(sizes.catch_up_bytes));
         self.purge(older.min(behind(sizes.keep_bytes)).min(needed.unwrap_or(index))).await
@@ -70,7 +69,7 @@ impl Group {
         self.roll().await?;
         let index = self.take_snapshot_in_need().await?;
         let kept = self.snapshots.trim().await.map_err(|error| AdminError::Failed(error.to_string()))?;
-        let Some(upto) = kept.limit_purge(index) else { return Ok(()) };
+        let upto = kept.limit_purge(index);
         self.purge(upto).await?;
         self.purged_to(upto).await
     }
@@ -87,8 +86,7 @@ impl Group {
         }
     }
 
-    /// As [`Group::take_snapshot`], but on a full disk it uses the reserved space first, and then the space
-    /// of the older snapshot. The newest snapshot is whole, so the older one may go.
+    /// Takes a snapshot that the whole log will be purged for, also on a full disk. Returns its last index.
     pub(super) async fn take_snapshot_in_need(&self) -> Result<u64, AdminError> {
         // Without new entries the last snapshot is used again, and is about to become the only copy of the data.
         let index = self.snapshots.index();
@@ -99,31 +97,22 @@ impl Group {
         {
             check.await.map_err(|_| AdminError::Unavailable)?;
         }
-        let taken = self.take_snapshot().await;
-        let Err(AdminError::OutOfDisk) = taken else { return taken };
-        let snapshots = self.snapshots.clone();
-        let given = spawn_blocking(move || snapshots.use_ballast());
-        if let Ok(Err(error)) = given.await {
-            tracing::warn!(%error, "the node cannot use the space that it reserved for a full disk");
-        }
-        let taken = self.take_snapshot().await;
-        let Err(AdminError::OutOfDisk) = taken else { return taken };
-        let snapshots = self.snapshots.clone();
-        let dropped = spawn_blocking(move || snapshots.drop_older());
-        if let Ok(Err(error)) = dropped.await {
-            tracing::warn!(%error, "the node cannot remove the older snapshot");
-        }
-        self.take_snapshot().await
+        self.take_snapshot(self.snapshots.take_in_need(&self.replica)).await
     }
 
-    /// Takes a snapshot for the policy, and lets openraft adopt it. Returns its last index.
-    async fn take_snapshot(&self) -> Result<u64, AdminError> {
+    /// Awaits a snapshot that counts for the policy, and lets openraft adopt it. Returns its last index.
+    async fn take_snapshot(
+        &self,
+        taking: impl Future<Output = Result<Snapshot, impl Into<AdminError>>>,
+    ) -> Result<u64, AdminError> {
+        let store_bytes = self.replica.readings.bytes();
         let appended_bytes = self.host.wal.stats().appended_bytes;
         let stopwatch = Stopwatch::start();
-        let snapshot = self.snapshots.take(&self.replica).await?;
+        let snapshot = taking.await.map_err(Into::<AdminError>::into)?;
         let index = snapshot.meta.last_log_id.map_or(0, |id| id.index);
         self.last_snapshot.index.store(index, Ordering::Relaxed);
         self.last_snapshot.appended_bytes.store(appended_bytes, Ordering::Relaxed);
+        self.last_snapshot.peak_bytes.store(store_bytes, Ordering::Relaxed);
         self.last_snapshot.carried_bytes.store(0, Ordering::Relaxed);
         *self.last_snapshot.taken.lock() = Stopwatch::start();
         self.adopt(&snapshot, stopwatch).await?;
@@ -193,7 +182,7 @@ impl Group {
     }
 
     /// Removes the snapshots of the undo window whose log is purged.
-    pub(super) async fn drop_outdated_snapshots(&self) {
+    async fn drop_outdated_snapshots(&self) {
         if let Err(error) = self.snapshots.trim().await {
             tracing::debug!(%error, "older snapshots could not be removed");
         }
@@ -207,6 +196,7 @@ impl Group {
             sole.purge(upto);
             return Ok(());
         }
+        self.leader.roster.announce_purge(upto);
         self.raft.trigger().purge_log(upto).await.map_err(|_| AdminError::Unavailable)
     }
 

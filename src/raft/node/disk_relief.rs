@@ -3,26 +3,25 @@
 //! ```text
 //!  no room for the next segment -> purge the log, drop the older snapshot, take a new one and purge again;
 //!                                  the ballast, reserved beforehand, has the space for that snapshot
-//!  nothing more to free         -> refuse writes; the rest is for entries of the cluster itself
+//!  nothing more to free         -> refuse writes; the rest is for deletes, flushes and entries of the cluster itself
+//!  the store has shrunk         -> try again
 //! ```
 //!
 //! A follower does the same. It takes the leader's entries as long as it can shorten its own log for them. So
 //! it stays close to the leader, and a new leader that needs it for a quorum finds it able to store entries.
 //! It falls behind only when it can free nothing, and it reports that.
 
-use std::collections::BTreeSet;
-
-use tokio::time::{Duration, Instant, timeout_at};
+use tokio::time::{Duration, Instant, timeout};
 
 use super::group::Group;
 use crate::boxed::spawn_blocking;
 use crate::clock::ticks;
 use crate::disk::Ballast;
 use crate::raft::AdminError;
-use crate::raft::cluster::{Members, full_disks};
+use crate::raft::cluster::Members;
 use crate::wal::{Lack, Room};
 
-/// How often a node checks its own disk, and a leader the reports of the members' disks.
+/// How often a node checks its disk.
 const IDLE_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
 /// How often a node checks for the space that it has freed.
@@ -52,6 +51,9 @@ const REST_FACTOR: u32 = 4;
 /// How often a leader with a full disk tries to transfer leadership.
 const TRANSFER_INTERVAL: Duration = Duration::from_secs(10);
 
+/// How often a node logs that it has given up its undo window.
+const UNDO_LOG_INTERVAL: Duration = Duration::from_secs(60);
+
 /// A log of at most this many segments is not shortened before it lacks the next one.
 const UNTRIMMED_SEGMENTS: u64 = 2;
 
@@ -63,6 +65,7 @@ impl Group {
         let (mut retry_at, mut fit_at, mut hand_over_at, mut trim_at) = (now, now, now, now);
         let mut measure_at = now;
         let mut older_bytes = 0;
+        let mut tried_bytes = 0;
         while self.host.next_tick(&mut ticks).await {
             if Instant::now() >= measure_at {
                 measure_at = Instant::now() + SPACE_INTERVAL;
@@ -72,8 +75,12 @@ impl Group {
                 // The process lacks file descriptors, not space. Freeing space does not help.
                 Some(Lack::Files) => {}
                 Some(Lack::Space) if Instant::now() >= retry_at => {
-                    let may_trim =
-                        Instant::now() >= trim_at && self.host.wal.stats().segments > UNTRIMMED_SEGMENTS;
+                    // After a delete or a flush, a new snapshot frees the space of the last one.
+                    let store_bytes = self.replica.readings.bytes();
+                    let has_shrunk = store_bytes < tried_bytes;
+                    let may_trim = Instant::now() >= trim_at
+                        && (has_shrunk || self.host.wal.stats().segments > UNTRIMMED_SEGMENTS);
+                    tried_bytes = if may_trim { store_bytes } else { store_bytes.max(tried_bytes) };
                     if may_trim {
                         trim_at = Instant::now() + NOTHING_FREED_DELAY;
                     }
@@ -166,7 +173,6 @@ impl Group {
         if let Some(index) = self.snapshots.index() {
             // This snapshot is known to be whole: it was verified when it was written, or at the start.
             self.purge_to(index).await?;
-            self.drop_outdated_snapshots().await;
         }
         // Much of the log may be newer than that snapshot. Then only a new one frees it.
         let end = Instant::now() + FREED_SPACE_TIMEOUT / 4;
@@ -220,52 +226,42 @@ impl Group {
         }
     }
 
-    /// As leader: checks whether a quorum of the members that answer has space, and refuses writes if not.
-    pub(super) async fn watch_quorum_disks(&self) {
-        let mut ticks = ticks(IDLE_CHECK_INTERVAL);
-        let mut was_full = false;
-        while self.host.next_tick(&mut ticks).await {
-            if self.batcher.term().is_none() {
-                // `Leadership::begin` records the disks at the start of a lead.
-                was_full = false;
-                continue;
-            }
-            let full = self.members.full_disks();
-            let is_full = full.is_some();
-            self.batcher.disks.set_quorum_full(is_full);
-            if let Some(full) = full.filter(|_| !was_full) {
-                tracing::warn!(members = ?full, "no quorum has free disk space: the leader rejects writes until there is");
-            } else if was_full && !is_full {
-                tracing::info!("a quorum has free disk space again");
-            }
-            was_full = is_full;
-        }
-    }
-
+    /// Removes the log up to the snapshot that ends at `index`, and the snapshots before that one.
     async fn purge_to(&self, index: u64) -> Result<(), AdminError> {
         // The policy may have taken this snapshot a moment ago.
         self.announce_snapshot(index).await?;
+        self.log_lost_undo(index);
         self.purge(index).await?;
-        let end = Instant::now() + FREED_SPACE_TIMEOUT;
-        match timeout_at(end, self.purged_to(index)).await {
-            Ok(purged) => purged,
-            // The purge is slow, which does not mean that it freed nothing.
-            Err(_) => Err(AdminError::Busy),
+        // A slow purge does not mean that it frees nothing.
+        timeout(FREED_SPACE_TIMEOUT, self.purged_to(index)).await.map_err(|_| AdminError::Busy)??;
+        // Without their log, older snapshots replace nothing.
+        let snapshots = self.snapshots.clone();
+        if let Ok(Err(error)) = spawn_blocking(move || snapshots.drop_before(index)).await {
+            tracing::warn!(%error, "older snapshots could not be removed");
+        }
+        Ok(())
+    }
+
+    /// Warns if a purge up to `index` ends the undo of a flush, or shortens the undo window.
+    fn log_lost_undo(&self, index: u64) {
+        let Some(oldest) = self.snapshots.oldest().filter(|oldest| oldest.index < index) else { return };
+        let mut logged = self.last_snapshot.undo_logged.lock();
+        if (oldest.index + 1..=index).contains(&self.replica.readings.flushes.last_index()) {
+            tracing::warn!(
+                "the disk is full, so this node drops the state before the last flush: it can no longer undo that"
+            );
+        } else if self.sizer.sizing().has_undo_window
+            && logged.is_none_or(|at| at.elapsed() >= UNDO_LOG_INTERVAL)
+        {
+            *logged = Some(Instant::now());
+            tracing::warn!(
+                "the disk is full, so this node gives up its undo window: undo reaches back to its newest snapshot"
+            );
         }
     }
 }
 
 impl Members {
-    /// As leader: the members with full disks, if the others are too few for a quorum.
-    fn full_disks(&self) -> Option<BTreeSet<u64>> {
-        self.leader.batcher.term()?;
-        full_disks(
-            &self.hard_state,
-            &self.leader.roster,
-            (self.leader.node, self.leader.batcher.disks.is_out_of_disk()),
-        )
-    }
-
     /// Transfers leadership to a voter with space. Returns whether there was one.
     async fn transfer_from_full_disk(&self) -> bool {
         let voter = self.voter_with_space().filter(|_| self.leader.batcher.term().is_some());

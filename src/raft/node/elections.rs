@@ -58,7 +58,9 @@ impl Group {
             } else {
                 Duration::ZERO
             };
-            self.leader.roster.pause_heartbeats(self.must_pause(silence));
+            self.leader
+                .roster
+                .pause_heartbeats(self.must_pause(silence) || self.steps_aside.load(Ordering::Relaxed));
             if self.raft.trigger().heartbeat().await.is_err() {
                 return;
             }

@@ -13,7 +13,7 @@
 //! group would be started beside the first one.
 
 use std::sync::Arc;
-use std::sync::atomic::AtomicU64;
+use std::sync::atomic::{AtomicBool, AtomicU64};
 
 use parking_lot::Mutex;
 use tokio::sync::watch;
@@ -81,6 +81,8 @@ pub(super) struct Group {
     pub(super) contact: Contact,
     pub(super) log_lag: Lag,
     pub(super) store_lag: Lag,
+    /// Set while this leader wants the others to elect one of them.
+    pub(super) steps_aside: AtomicBool,
     /// Until then this node gives no vote. A lease may still rest on a promise that it made before its
     /// restart.
     pub(super) quiet_until: Option<Instant>,
@@ -154,6 +156,7 @@ impl Group {
             leader,
             barrier,
             members: Arc::new(members),
+            steps_aside: AtomicBool::new(false),
             quiet_until: must_be_quiet.then(|| Instant::now() + election.max(MAX_LEADER_LEASE)),
         }
     }
@@ -195,10 +198,14 @@ pub(super) struct LastSnapshot {
     pub(super) appended_bytes: AtomicU64,
     /// Bytes of log that the start found, until the first snapshot.
     pub(super) carried_bytes: AtomicU64,
+    /// The largest size of the store since then. The maximum if that is not known.
+    pub(super) peak_bytes: AtomicU64,
     /// The time since then.
     pub(super) taken: Mutex<Stopwatch>,
     /// The time of the last log line about a snapshot.
     pub(super) logged: Mutex<Option<Instant>>,
+    /// The same for an undo window that a full disk has cut short.
+    pub(super) undo_logged: Mutex<Option<Instant>>,
 }
 
 impl LastSnapshot {
@@ -209,8 +216,10 @@ impl LastSnapshot {
             index: AtomicU64::new(index),
             appended_bytes: AtomicU64::new(0),
             carried_bytes: AtomicU64::new(carried_bytes),
+            peak_bytes: AtomicU64::new(u64::MAX),
             taken: Mutex::new(Stopwatch::start()),
             logged: Mutex::default(),
+            undo_logged: Mutex::default(),
         }
     }
 }

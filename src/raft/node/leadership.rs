@@ -15,7 +15,7 @@ use super::core::Core;
 use super::host::Host;
 use crate::model::{Command, Level, Operation, Policy, Principal, RegistryChange, Settings, Transaction};
 use crate::raft::apply::{Raft, Replica};
-use crate::raft::cluster::{elected_term, full_disks};
+use crate::raft::cluster::{VoterDisks, elected_term};
 use crate::raft::log::HardState;
 use crate::raft::outbound::Roster;
 use crate::raft::proposal::WriteOptions;
@@ -163,8 +163,9 @@ impl Leadership {
         }
         // The voters have reported whether their disks are full. A leader proposes nothing that no quorum
         // could store.
-        let own = (self.node, self.batcher.disks.is_out_of_disk());
-        self.batcher.disks.set_quorum_full(full_disks(&self.hard_state, &self.roster, own).is_some());
+        if let Some(disks) = VoterDisks::of(&self.hard_state, &self.roster) {
+            self.batcher.disks.set_quorum(disks.state(), disks.room_bytes(u64::MAX));
+        }
         self.batcher.lead(term);
         Ok(())
     }

@@ -21,6 +21,9 @@ use crate::wal::Room;
 /// How often the leader checks whether a key has expired or must be evicted.
 const DUE_INTERVAL: Duration = Duration::from_millis(100);
 
+/// On full disks, expired keys that nobody reads stay for this long, so that many of them share an entry.
+const FULL_DISK_SWEEP_DELAY_MS: u64 = 10_000;
+
 /// How often a follower sends its reads under the policy `lfu`.
 const PROMPT_INTERVAL: Duration = Duration::from_millis(5);
 
@@ -82,12 +85,13 @@ impl Group {
         if self.batcher.eviction().is_some() {
             return true;
         }
+        let delay_ms = if self.batcher.disks.are_full() { FULL_DISK_SWEEP_DELAY_MS } else { 0 };
         let store = self.replica.read();
         // The store approaches a lowered limit and new eviction rules in steps, one with each entry. Without writes
         // these entries are empty.
         store.has_more_to_evict()
             || store.is_reclassifying()
-            || store.next_deadline().is_some_and(|due| due <= self.time.now())
+            || store.next_deadline().is_some_and(|due| due.0.saturating_add(delay_ms) <= self.time.now().0)
     }
 
     /// Runs the work that is due once a second.

@@ -32,6 +32,7 @@ mod open;
 mod operations;
 mod peer_setup;
 mod peers;
+mod quorum_disks;
 mod readings;
 mod removal_watch;
 mod resize;

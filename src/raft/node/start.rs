@@ -107,7 +107,10 @@ impl Group {
         self.spawn("raft-defragment", |group| async move { group.until_stopped(group.defragment()).await });
         self.spawn("raft-sizes", |group| async move { group.until_stopped(group.follow_load()).await });
         self.spawn("raft-relief", |group| async move { group.relieve_full_disk().await });
-        self.spawn("raft-disks", |group| async move { group.watch_quorum_disks().await });
+        self.spawn(
+            "raft-disks",
+            |group| async move { group.until_stopped(group.watch_quorum_disks()).await },
+        );
         self.spawn("raft-seconds", |group| async move { group.every_second().await });
         self.spawn(
             "raft-touches",

@@ -22,7 +22,7 @@ use super::script_thread::ScriptThread;
 use crate::boxed::boxed;
 use crate::commands::{self, Census, Turns};
 use crate::model::limits::{MAX_ROUND_BYTES, MAX_UNCHECKED_DELAY};
-use crate::model::{Command, Fence, Level, Principal, Query, Transaction};
+use crate::model::{Command, Fence, Level, LogRoom, Principal, Query, Transaction, WriteKind};
 use crate::raft::apply::{LruSample, MemoryLimit};
 use crate::raft::proposal::{
     Budget, Caller, Evaluated, InFlight, ReplySender, Ticket, Wakeup, WriteOptions, wait_or_withdraw,
@@ -126,11 +126,13 @@ impl Batcher {
         if bytes > MAX_ROUND_BYTES {
             boxed(self.admit_long(bytes, queueing)).await?;
         }
-        self.disks.wait_for_room(queueing).await?;
+        let is_read_only =
+            self.disks.state() != Disks::Open && boxed(self.wait_for_disks(&batch, queueing)).await?;
         let budget = self.budget.admit(bytes, queueing).await?;
         let ((sender, receiver), is_claimed) = (oneshot::channel(), Arc::<AtomicBool>::default());
         let waiting = Waiting {
             batch,
+            is_read_only,
             tag: options.tag,
             deadline,
             is_claimed: Arc::clone(&is_claimed),
@@ -151,6 +153,23 @@ impl Batcher {
             self.wakeup.arrived(may_go).await;
         }
         wait_or_withdraw(receiver, options, start_by, || !is_claimed.swap(true, Ordering::AcqRel)).await
+    }
+
+    /// Waits until a round may run the batch on disks that lack space. Returns whether it only reads, and so need not wait.
+    async fn wait_for_disks(
+        &self,
+        batch: &commands::Batch,
+        options: &WriteOptions<'_>,
+    ) -> Result<bool, WriteError> {
+        let kind = batch.least_kind();
+        if kind == WriteKind::Empty {
+            return Ok(true);
+        }
+        match self.disks.wait_for_room(kind, options).await? {
+            // No round begins behind entries that the quorum cannot store.
+            Disks::Full(LogRoom { bytes: None, .. }) if !self.flight.is_idle() => Err(WriteError::OutOfDisk),
+            _ => Ok(false),
+        }
     }
 
     /// Waits until the voters have the memory for a batch that exceeds an entry.
@@ -184,7 +203,7 @@ impl Batcher {
         if transaction.validate().is_err() {
             return Err(WriteError::TooLarge);
         }
-        self.disks.wait_for_room(options).await?;
+        self.disks.wait_for_room(WriteKind::of_transaction(&transaction), options).await?;
         let bytes = transaction.size();
         let budget = self.budget.admit(bytes, options).await?;
         let (sender, receiver) = oneshot::channel();
@@ -221,7 +240,7 @@ impl Batcher {
     /// Ends the lead. The callers of waiting transactions learn that these were not proposed.
     pub(crate) fn follow(&self) {
         self.leads.store(0, Ordering::Release);
-        self.disks.set_quorum_full(false);
+        self.disks.forget_quorum();
         self.census.clear();
         self.turns.clear();
         let mut queue = self.queue.lock();

@@ -16,7 +16,7 @@ use tokio::time::{Instant, timeout_at};
 
 use super::batcher::Batcher;
 use super::queue::QueuedTransaction;
-use crate::model::{Outcome, Query, Tag, Timestamp, Transaction};
+use crate::model::{Outcome, Query, Tag, Timestamp, Transaction, WriteKind};
 use crate::raft::WriteError;
 use crate::raft::proposal::{BudgetShare, Caller, Reply, ReplySender, Ticket, WriteOptions, WriteResult};
 use crate::telemetry::trace::{Context, Stages};
@@ -53,14 +53,30 @@ impl Batcher {
         self: Arc<Batcher>,
         writes: Vec<ForwardedWrite>,
     ) -> BoxStream<'static, Numbered> {
-        if self.term().is_none() || writes.iter().all(|write| self.has_memory_for(&write.transaction)) {
+        if self.term().is_none() || writes.iter().all(|write| self.rejection(write).is_none()) {
             return self.write_admitted(writes);
         }
-        let (admitted, rejected): (Vec<_>, Vec<_>) =
-            writes.into_iter().enumerate().partition(|(_, write)| self.has_memory_for(&write.transaction));
-        let rejected = stream::iter(rejected).map(|(place, write)| (place, write.out_of_memory()));
+        let mut rejected = Vec::new();
+        let mut admitted = Vec::new();
+        for (place, write) in writes.into_iter().enumerate() {
+            match self.rejection(&write) {
+                Some(result) => rejected.push((place, result)),
+                None => admitted.push((place, write)),
+            }
+        }
         let (places, admitted): (Vec<_>, Vec<_>) = admitted.into_iter().unzip();
-        rejected.chain(self.write_admitted(admitted).map(move |(at, result)| (places[at], result))).boxed()
+        let results = self.write_admitted(admitted).map(move |(at, result)| (places[at], result));
+        stream::iter(rejected).chain(results).boxed()
+    }
+
+    /// The result of a write for which this leader lacks the memory or the disk space.
+    fn rejection(&self, write: &ForwardedWrite) -> Option<WriteResult> {
+        if !self.has_memory_for(&write.transaction) {
+            return Some(write.out_of_memory());
+        }
+        let is_refused =
+            self.disks.are_full() && WriteKind::of_transaction(&write.transaction) == WriteKind::Other;
+        is_refused.then_some(Err(WriteError::OutOfDisk))
     }
 
     fn write_admitted(self: Arc<Batcher>, writes: Vec<ForwardedWrite>) -> BoxStream<'static, Numbered> {
@@ -83,7 +99,8 @@ impl Batcher {
             return Err(WriteError::TooLarge);
         }
         let latest = writes.iter().map(|write| write.deadline).max().unwrap_or_else(Instant::now);
-        self.disks.wait_for_room(&WriteOptions::until(latest)).await?;
+        let kind = writes.iter().map(|write| WriteKind::of_transaction(&write.transaction)).min();
+        self.disks.wait_for_room(kind.unwrap_or(WriteKind::Empty), &WriteOptions::until(latest)).await?;
         let sizes: Vec<usize> = writes.iter().map(|write| write.transaction.size()).collect();
         let shares = self.budget.admit_all(&sizes, latest).await?;
         let now = Instant::now();

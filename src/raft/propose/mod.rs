@@ -16,6 +16,7 @@ mod script_thread;
 mod staging;
 
 pub(crate) use batcher::Batcher;
+pub(crate) use disks::QuorumDisks;
 pub(crate) use forwardable::Write;
 pub(crate) use forwarded::ForwardedWrite;
 pub(crate) use forwarder::Forwarder;

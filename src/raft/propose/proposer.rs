@@ -13,7 +13,7 @@ use super::queue::{Content, Next, Parcel};
 use super::rounds::{self, Evaluation, Plan, Waiting};
 use super::staging;
 use crate::boxed::boxed;
-use crate::model::{LogEntry, Touch, codec};
+use crate::model::{LogEntry, LogRoom, Touch, WriteKind, codec};
 use crate::raft::WriteError;
 use crate::raft::apply::{Replica, Throttle};
 use crate::raft::commit::Committer;
@@ -47,6 +47,8 @@ struct Entry {
     batch: Batch,
     /// As in [`Unapplied`].
     round: Option<u64>,
+    /// Whether it has neither transactions nor mutations.
+    is_empty: bool,
 }
 
 impl Batcher {
@@ -59,14 +61,21 @@ impl Batcher {
 impl Proposer<'_> {
     async fn run(mut self) {
         let mut throttle = Throttle::default();
-        while let Some(Next { content, term, place }) = self.next().await {
+        while let Some(Next { content, disks, term, place }) = self.next().await {
             let entry = match content {
-                Content::Parcel(parcel) => self.parcel_entry(parcel, place),
-                Content::Round(batches, in_flight) => self.round_entry(batches, in_flight, term, place).await,
+                Content::Parcel(parcel) => self.parcel_entry(parcel, disks, place),
+                Content::Round(batches, in_flight) => {
+                    self.round_entry((batches, in_flight), disks, term, place).await
+                }
             };
-            let Some(Entry { bytes, batch, round }) = entry else { continue };
-            let is_empty = batch.callers.is_empty() && batch.held.is_empty();
-            let urgency = if is_empty { Urgency::Needed } else { Urgency::Ordinary };
+            let Some(Entry { bytes, batch, round, is_empty }) = entry else { continue };
+            // The writes in the entry have passed this check one by one.
+            if is_empty && disks.room().is_some_and(|room| !room.takes(WriteKind::Empty, bytes.len())) {
+                batch.fail(WriteError::OutOfDisk);
+                continue;
+            }
+            let urgency =
+                if is_empty || disks.room().is_some() { Urgency::Removal } else { Urgency::Ordinary };
             let grant = match self.batcher.disks.room(bytes.len(), urgency).await {
                 Ok(grant) => grant,
                 Err(error) => {
@@ -87,52 +96,43 @@ impl Proposer<'_> {
         }
     }
 
-    /// Encodes the entry of a parcel, unless the disks take none.
+    /// Encodes the entry of a parcel, unless the disks have refused all of it.
     fn parcel_entry(
         &self,
-        Parcel { mut transactions, mut callers, mut tags, tick }: Parcel,
+        Parcel { mut transactions, mut callers, tags, tick }: Parcel,
+        disks: Disks,
         place: InFlightSlot,
     ) -> Option<Entry> {
-        let mut touches = Vec::new();
-        match self.batcher.disks.state() {
-            Disks::Open => {
-                touches = self.entry_touches(transactions.iter().map(|one| one.commands.len()).sum())
-            }
-            Disks::MakeRoom => {}
-            Disks::Closed(error) => {
-                transactions.clear();
-                tags.ranges.clear();
-                callers.drain(..).for_each(|caller| caller.sender.send(Err(error)));
-                if !tick {
-                    return None;
-                }
-            }
+        if disks != Disks::Open && transactions.is_empty() && !tick {
+            return None;
         }
+        let touches = self.entry_touches(transactions.iter().map(|one| one.commands.len()).sum(), disks);
         transactions.extend(self.batcher.eviction().map(Arc::new));
+        let is_empty = transactions.is_empty();
         let bytes = codec::encode_tagged(
             &tags,
             &LogEntry { level: self.replica.level(), at: self.time.now(), touches, transactions },
         );
         let span = batch_span(callers.iter_mut().map(|caller| &mut caller.stages));
-        Some(Entry { bytes, batch: Batch { callers, held: Vec::new(), place, span }, round: None })
+        Some(Entry { bytes, batch: Batch { callers, held: Vec::new(), place, span }, round: None, is_empty })
     }
 
     /// Evaluates a round, and encodes its entry if it needs one. That of a heavy round commits parts that go first.
     async fn round_entry(
         &mut self,
-        mut batches: VecDeque<Waiting>,
-        in_flight: Vec<Unapplied>,
+        (mut batches, in_flight): (VecDeque<Waiting>, Vec<Unapplied>),
+        disks: Disks,
         term: u64,
         place: InFlightSlot,
     ) -> Option<Entry> {
         let batcher = self.batcher;
-        if let Disks::Closed(error) = batcher.disks.state() {
+        if let Disks::Closed(error) = disks {
             batches.into_iter().for_each(|waiting| waiting.fail(error));
             return None;
         }
         let commands = batches.iter().map(|waiting| waiting.batch.len()).sum();
         let overlaps = !in_flight.is_empty();
-        let plan = self.plan(in_flight);
+        let plan = self.plan(in_flight, disks);
         let Plan { at, number, .. } = plan;
         let Evaluation { round, held, mut stages, touches, has_scripts } =
             rounds::run(plan, &mut batches, &batcher.scripts).await;
@@ -146,11 +146,15 @@ impl Proposer<'_> {
             held.into_iter().for_each(|held| held.release(Some(term)));
             return None;
         };
-        let is_staged = staging::is_needed(&round, self.replica.level());
-        let bytes = rounds::encode(self.replica.level(), at, &self.entry_touches(commands), round, &held);
+        // A member cannot tell that the parts of a staged round add no data.
+        let is_staged = disks.room().is_none() && staging::is_needed(&round, self.replica.level());
+        let is_empty = round.mutations.is_empty();
+        let touches = self.entry_touches(commands, disks);
+        let bytes =
+            rounds::encode((self.replica.level(), at), &touches, round, &held, disks.room().is_none());
         let batch = Batch { callers: Vec::new(), held, place, span: batch_span(stages.iter_mut()) };
         if !is_staged {
-            return Some(Entry { bytes, batch, round: Some(number) });
+            return Some(Entry { bytes, batch, round: Some(number), is_empty });
         }
         let staged = tokio::select! {
             biased;
@@ -159,7 +163,7 @@ impl Proposer<'_> {
             () = self.lead_ended(term) => Err(WriteError::NoLeader),
         };
         match staged {
-            Ok(()) => return Some(Entry { bytes: codec::COMMIT, batch, round: Some(number) }),
+            Ok(()) => return Some(Entry { bytes: codec::COMMIT, batch, round: Some(number), is_empty }),
             Err(error) => batch.fail(error),
         }
         // Any entry makes the members drop the parts.
@@ -167,7 +171,7 @@ impl Proposer<'_> {
         None
     }
 
-    fn plan(&self, in_flight: Vec<Unapplied>) -> Plan {
+    fn plan(&self, in_flight: Vec<Unapplied>, disks: Disks) -> Plan {
         let last_round = in_flight.iter().rev().find_map(|entry| entry.round);
         let memory = &self.batcher.memory;
         let added_bytes: u64 = in_flight.iter().map(|entry| entry.footprint.added_bytes()).sum();
@@ -183,6 +187,11 @@ impl Proposer<'_> {
             ceiling: memory.effective_limits(),
             spare_bytes: memory.spare_bytes().saturating_sub(added_bytes),
             peer_spare_bytes: memory.peer_spare_bytes(),
+            log_room: match disks {
+                // Only batches that read run now, and a script among them must not be cached.
+                Disks::MakeRoom => Some(LogRoom { bytes: None, reserve_bytes: 0 }),
+                _ => disks.room(),
+            },
             number: last_round.map_or_else(|| self.replica.read().registry().rounds, |last| last + 1),
             in_flight,
         }
@@ -195,8 +204,11 @@ impl Proposer<'_> {
         }
     }
 
-    /// The touches of an entry with this many commands.
-    fn entry_touches(&self, commands: usize) -> Vec<Touch> {
+    /// The touches of an entry with this many commands. Disks that lack space take none.
+    fn entry_touches(&self, commands: usize, disks: Disks) -> Vec<Touch> {
+        if disks != Disks::Open {
+            return Vec::new();
+        }
         let sample = &self.batcher.touches;
         let mut touches = sample.take(MAX_ENTRY_TOUCHES);
         if sample.is_prompt() {
@@ -226,10 +238,10 @@ impl Proposer<'_> {
             if flight.take_answered() >= MIN_RETURNING_CALLERS && queue.lock().has_partial_work() {
                 wakeup.let_front_finish().await;
             }
-            // While the node frees space, transactions stay in the queue, where callers can withdraw them.
-            let must_wait = disks.state() == Disks::MakeRoom;
-            // Apply judges the space of an overlapping round, and knows no ceiling.
+            let disks = disks.state();
+            // Apply judges the space of an overlapping round, and knows no ceiling. Its premises take space in the log.
             let may_overlap = !flight.is_idle()
+                && disks == Disks::Open
                 && !queue.lock().batches.is_empty()
                 && self.batcher.memory.held_bytes().is_none()
                 && flight.is_open(ParcelKind::Part);
@@ -241,11 +253,11 @@ impl Proposer<'_> {
                 if queue.closed {
                     return None;
                 }
-                if let Some(next) = queue.take(flight, must_wait, in_flight) {
+                if let Some(next) = queue.take(flight, disks, in_flight) {
                     return Some(next);
                 }
             }
-            if must_wait {
+            if disks == Disks::MakeRoom {
                 // The log does not notify when it has space again.
                 sleep(SPACE_CHECK_INTERVAL).await;
                 continue;

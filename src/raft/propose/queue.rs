@@ -11,6 +11,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
+use super::disks::Disks;
 use super::fences::Fences;
 use super::rounds::Waiting;
 use crate::model::{FOREIGN_SENDER, Fence, Tag, Tags, Transaction};
@@ -72,18 +73,20 @@ impl Queue {
     pub(super) fn take(
         &mut self,
         flight: &InFlight,
-        must_wait: bool,
+        disks: Disks,
         in_flight: Option<Vec<Unapplied>>,
     ) -> Option<Next> {
         let has_work = self.tick || !self.packing.is_empty() || !self.batches.is_empty();
         flight.set_awaited(has_work);
         let term = self.phase.term().filter(|_| has_work)?;
-        let is_round_due = !must_wait && !self.batches.is_empty();
+        // While a node frees space, writes stay in the queue, where their callers can withdraw them.
+        let may_run = |waiting: &Waiting| disks != Disks::MakeRoom || waiting.is_read_only;
+        let is_round_due = self.batches.iter().any(may_run);
         if (!is_round_due || self.turns > 0)
-            && let Some((parcel, place)) = self.pack(flight, must_wait, term)
+            && let Some((parcel, place)) = self.pack(flight, disks, term)
         {
             self.turns = self.turns.saturating_sub(1);
-            return Some(Next { content: Content::Parcel(parcel), term, place });
+            return Some(Next { content: Content::Parcel(parcel), disks, term, place });
         }
         if !is_round_due {
             return None;
@@ -98,19 +101,22 @@ impl Queue {
         let place = flight.enter(ParcelKind::Part)?.with_callers(self.batches.len());
         self.turns = PARCELS_A_TURN;
         let mut batches = VecDeque::with_capacity(self.batches.len());
-        for waiting in self.batches.drain(..) {
-            if self.fences.admits(waiting.tag, term) {
+        for _ in 0..self.batches.len() {
+            let waiting = self.batches.pop_front().expect("it was counted");
+            if !may_run(&waiting) {
+                self.batches.push_back(waiting);
+            } else if self.fences.admits(waiting.tag, term) {
                 batches.push_back(waiting);
             } else {
                 waiting.fail(WriteError::NoLeader);
             }
         }
-        Some(Next { content: Content::Round(batches, in_flight), term, place })
+        Some(Next { content: Content::Round(batches, in_flight), disks, term, place })
     }
 
     /// Takes the transactions of the next entry, if they may be proposed now.
-    fn pack(&mut self, flight: &InFlight, must_wait: bool, term: u64) -> Option<(Parcel, InFlightSlot)> {
-        let parcel = if must_wait { None } else { self.packing.take(flight) };
+    fn pack(&mut self, flight: &InFlight, mut disks: Disks, term: u64) -> Option<(Parcel, InFlightSlot)> {
+        let parcel = if disks == Disks::MakeRoom { None } else { self.packing.take(flight) };
         let (waiting, place) = match parcel {
             Some(parcel) => parcel,
             // Overlapping rounds would keep a tick waiting for ever.
@@ -125,14 +131,18 @@ impl Queue {
             tick: std::mem::take(&mut self.tick),
         };
         for QueuedTransaction { transaction, tag, caller } in waiting {
-            if !self.fences.admits(tag, term) {
-                caller.sender.send(Err(WriteError::NoLeader));
+            let is_admitted = self.fences.admits(tag, term);
+            if let Err(error) =
+                if is_admitted { disks.spend(&transaction) } else { Err(WriteError::NoLeader) }
+            {
+                caller.sender.send(Err(error));
                 continue;
             }
             if let Some(tag) = tag {
                 parcel.tags.push(tag, parcel.transactions.len());
             }
-            if tag.is_some_and(|tag| tag.sender & FOREIGN_SENDER != 0) && !caller.reads.is_empty() {
+            let is_foreign = tag.is_some_and(|tag| tag.sender & FOREIGN_SENDER != 0);
+            if is_foreign && !caller.reads.is_empty() && disks == Disks::Open {
                 let reads = encode_reads(parcel.transactions.len(), &caller.reads);
                 if parcel.tags.replies.iter().chain([&reads]).map(Bytes::len).sum::<usize>()
                     <= MAX_READS_BYTES
@@ -178,6 +188,8 @@ pub(super) struct QueuedTransaction {
 /// The next entry.
 pub(super) struct Next {
     pub(super) content: Content,
+    /// The state of the disks for which the content was chosen.
+    pub(super) disks: Disks,
     /// The entry may be proposed in this term only.
     pub(super) term: u64,
     pub(super) place: InFlightSlot,
@@ -224,6 +236,7 @@ mod tests {
     async fn push_batch(queue: &mut Queue, tag: Option<Tag>) {
         queue.batches.push_back(Waiting {
             batch: Arc::new(Batch::new(&[], Terms::default())),
+            is_read_only: false,
             tag,
             deadline: Instant::now(),
             is_claimed: Arc::default(),
@@ -242,7 +255,7 @@ mod tests {
         for _ in 0..12 {
             push_write(&mut queue, None).await;
             push_batch(&mut queue, None).await;
-            let next = queue.take(&flight, false, None);
+            let next = queue.take(&flight, Disks::Open, None);
             order.push(match next.as_ref().map(|next| &next.content) {
                 Some(Content::Parcel(_)) => 'w',
                 Some(Content::Round(..)) => 'R',
@@ -260,7 +273,7 @@ mod tests {
             push_write(queue, Some(Tag { sender: 1, sequence, term })).await;
             push_batch(queue, Some(Tag { sender: 1, sequence, term })).await;
         }
-        while let Some(next) = queue.take(&flight, false, None) {
+        while let Some(next) = queue.take(&flight, Disks::Open, None) {
             match next.content {
                 Content::Parcel(parcel) => sequences.extend(parcel.tags.of(1).map(|(_, sequence)| sequence)),
                 Content::Round(batches, _) => {
@@ -285,7 +298,7 @@ mod tests {
         let mut queue = Queue { phase: Phase::Leads(7), ..Queue::default() };
         let fence = Fence { sender: 1, sequence: 2 };
         queue.fence(fence);
-        let next = queue.take(&InFlight::new(Arc::default()), false, None).map(|next| next.content);
+        let next = queue.take(&InFlight::new(Arc::default()), Disks::Open, None).map(|next| next.content);
         assert!(matches!(next, Some(Content::Parcel(parcel)) if parcel.tags.fences == [fence]));
         queue.fence(Fence { sender: 1, sequence: 1 });
         queue.fence(Fence { sender: 2, sequence: 9 });

@@ -33,8 +33,8 @@ use crate::commands::{
 };
 use crate::model::limits::MAX_ROUND_BYTES;
 use crate::model::{
-    Base, Ceiling, ClockOffset, Key, Level, Listing, Parameter, Principal, Round, Tag, Tags, Timestamp,
-    Touch, Victims, codec,
+    Base, Ceiling, ClockOffset, Key, Level, Listing, LogRoom, Parameter, Principal, Round, Tag, Tags,
+    Timestamp, Touch, Victims, codec,
 };
 use crate::raft::apply::Replica;
 use crate::raft::peer::message::encode_replies;
@@ -65,6 +65,8 @@ const COMMANDS_PER_CLOCK_READ: usize = 16;
 /// A batch that waits for a round.
 pub(super) struct Waiting {
     pub(super) batch: Arc<Batch>,
+    /// Set if it is known to only read. It then runs while a node frees space.
+    pub(super) is_read_only: bool,
     pub(super) tag: Option<Tag>,
     pub(super) deadline: Instant,
     /// Set by whoever comes first: the round that evaluates the batch, or the caller that withdraws it.
@@ -91,6 +93,8 @@ pub(super) struct Plan {
     pub(super) spare_bytes: u64,
     /// The memory that each other voter can spare for the mutations.
     pub(super) peer_spare_bytes: u64,
+    /// Set while the disks take no new data.
+    pub(super) log_room: Option<LogRoom>,
     /// The entries that it overlaps.
     pub(super) in_flight: Vec<Unapplied>,
     /// The number of rounds that apply before it.
@@ -292,6 +296,7 @@ impl Plan {
         view.clock_offset = self.clock_offset;
         view.spare_bytes = self.spare_bytes;
         view.peer_spare_bytes = self.peer_spare_bytes;
+        view.log_room = self.log_room;
         if let Some(ceiling) = self.ceiling {
             view.lower_limit(store.settings().max_bytes, ceiling);
         }
@@ -318,19 +323,26 @@ fn may_overlap(terms: &Terms) -> bool {
     terms.watched.is_empty() && terms.victims == Victims::Any
 }
 
-/// Encodes the entry of a round.
-pub(super) fn encode(level: Level, at: Timestamp, touches: &[Touch], round: Round, held: &[Held]) -> Bytes {
+/// Encodes the entry of a round. Without `has_space` it leaves the replies out.
+pub(super) fn encode(
+    (level, at): (Level, Timestamp),
+    touches: &[Touch],
+    round: Round,
+    held: &[Held],
+    has_space: bool,
+) -> Bytes {
     // One transaction may be larger than a full round. Freeing its mutations takes long too.
     let bytes = round.size();
     let is_long = round.mutations.len() > ROUND_MUTATIONS || bytes > MAX_ROUND_BYTES;
-    let encode = move || codec::encode_round(&tags(bytes, held), level, at, touches, &round);
+    // A round that exceeds one entry is staged, and has room for more.
+    let free_bytes =
+        if has_space { MAX_ROUND_BYTES.checked_sub(bytes).unwrap_or(MAX_LOGGED_REPLY_BYTES) } else { 0 };
+    let encode = move || codec::encode_round(&tags(free_bytes, held), level, at, touches, &round);
     if is_long { run_long(encode) } else { encode() }
 }
 
-/// The tags and the replies of the batches that have written.
-fn tags(round_bytes: usize, held: &[Held]) -> Tags {
-    // A round that exceeds one entry is staged, and has room for more.
-    let mut free_bytes = MAX_ROUND_BYTES.checked_sub(round_bytes).unwrap_or(MAX_LOGGED_REPLY_BYTES);
+/// The tags of the batches that have written, and those of their replies that fit into `free_bytes`.
+fn tags(mut free_bytes: usize, held: &[Held]) -> Tags {
     let mut tags = Tags::default();
     for (tag, replies) in
         held.iter().filter(|held| held.has_written).filter_map(|held| Some((held.tag?, &held.replies)))

@@ -17,7 +17,7 @@ use super::job::{Job, keys, pace};
 use super::plan::READ_REPLY_BYTES;
 use super::read_limit;
 use crate::boxed::boxed;
-use crate::commands::{Batch, Call, Flags, Replies, Terms, evaluate};
+use crate::commands::{Batch, Call, Flags, Replies, Status, Terms, evaluate};
 use crate::model::limits::MAX_VALUE_BYTES;
 use crate::raft::{Consistency, run_long};
 use crate::service::context::Context;
@@ -49,7 +49,12 @@ impl Executor {
             let replies = match is_local {
                 // Both are boxed, so that no request moves a large future that it does not run.
                 true => boxed(self.read_locally(context, calls, &mut terms, consistency)).await?,
-                false => Some(boxed(self.write_commands(context, calls, &mut terms)).await?),
+                false => match boxed(self.write_commands(context, calls, &mut terms)).await {
+                    Err(Error::OutOfDisk) if calls.len() > 1 && !terms.is_atomic => {
+                        return boxed(self.evaluate_without_leader(calls, job)).await;
+                    }
+                    result => Some(result?),
+                },
             };
             match replies {
                 None => is_local = false,
@@ -61,6 +66,24 @@ impl Executor {
                 Some(replies) => return Ok(replies),
             }
         }
+    }
+
+    /// Replies to the first commands of a pipeline that the leader has rejected as a whole for a full disk.
+    async fn evaluate_without_leader(&self, calls: &[Call<'_>], job: Job<'_>) -> Result<Replies, Error> {
+        let needs_leader = calls[0].spec.needs_leader();
+        let count = calls.iter().take_while(|call| call.spec.needs_leader() == needs_leader).count();
+        if count == calls.len() {
+            return Err(Error::OutOfDisk);
+        }
+        let first = &calls[..count];
+        let replies = if needs_leader {
+            Replies::rejected(&Batch::new(first, job.terms.clone()), &Error::OutOfDisk.into())
+        } else {
+            let mut terms = Terms { reply_bytes: BATCH_REPLY_BYTES, ..job.terms.clone() };
+            let replies = self.read_locally(job.context, first, &mut terms, job.consistency).await?;
+            replies.filter(|replies| replies.len() > 0).ok_or(Error::OutOfDisk)?
+        };
+        Ok(Replies { status: Status::Partial, ..replies })
     }
 
     /// `None` if a command reads keys that it does not declare: only a round sees those in the same state.

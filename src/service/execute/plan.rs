@@ -120,7 +120,7 @@ impl Executor {
                 Ok(None)
             }
             // By itself, a command may find free space, be small enough, or use only keys that are open to the user.
-            Err(Error::OutOfMemory(_) | Error::InvalidArgument(_) | Error::Forbidden)
+            Err(Error::OutOfMemory(_) | Error::OutOfDisk | Error::InvalidArgument(_) | Error::Forbidden)
                 if calls.len() > 1 && !job.terms.is_atomic =>
             {
                 Ok(None)

@@ -31,6 +31,8 @@ pub(crate) enum Fault {
     OutOfMemory(StoreLimits),
     /// The container of a node has no memory for it, whatever the limit of the store is.
     ContainerFull,
+    /// The disks have no space for its mutations.
+    DiskFull,
     /// It has to open a round.
     Deferred,
     /// The shard does not serve this hash slot now; for `None`, not the hash slots that the unit expects.

@@ -11,8 +11,8 @@ use super::reads::Reads;
 use super::space::Space;
 use crate::model::limits::MAX_READ_BYTES;
 use crate::model::{
-    Access, Check, ClockOffset, Database, Denial, Feature, HashSlot, Key, KeyScope, Kind, Level, Mutation,
-    PopId, ShardState, StoreLimits, Timestamp, Touch,
+    Access, Check, ClockOffset, Database, Denial, Feature, HashSlot, Key, KeyScope, Kind, Level, LogRoom,
+    Mutation, PopId, ShardState, StoreLimits, Timestamp, Touch,
 };
 use crate::store::accounts::Permit;
 use crate::store::collection::Collection;
@@ -152,6 +152,8 @@ pub(crate) struct View<'a> {
     pub(crate) spare_bytes: u64,
     /// The memory that each other voter can spare for the mutations.
     pub(crate) peer_spare_bytes: u64,
+    /// Set while the disks take no new data.
+    pub(crate) log_room: Option<LogRoom>,
     /// The maximum [work](View::spend) of a unit.
     pub(crate) max_work_bytes: u64,
     /// The memory that the running command has taken.
@@ -243,6 +245,7 @@ impl<'a> View<'a> {
             has_pending: false,
             spare_bytes: u64::MAX,
             peer_spare_bytes: u64::MAX,
+            log_room: None,
             max_work_bytes: MAX_READ_BYTES,
             allocated_bytes: 0,
             string_bytes: 0,

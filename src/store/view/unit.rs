@@ -4,7 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::entry::{Entry, Fault, Value};
 use super::state::{Mark, Reach, View};
-use crate::model::{Check, Command, Condition, Database, Eviction, Expiry, Key, Mutation, Version, Victims};
+use crate::model::{
+    Check, Command, Condition, Database, Eviction, Expiry, Key, LogRoom, Mutation, Version, Victims,
+    WriteKind,
+};
 
 impl View<'_> {
     /// Begins a command of a pipeline, or a transaction.
@@ -40,6 +43,13 @@ impl View<'_> {
         let fits = (shrinks || self.space.fits(self.mark.kept, drains))
             && (drains || bytes <= before || self.fits_below_ceiling());
         if fits { Ok(()) } else { Err(self.unless_deferred(Fault::OutOfMemory(self.store_limits))) }
+    }
+
+    /// Checks that full disks take the mutations of the finished unit.
+    pub(crate) fn check_log_room(&self) -> Result<(), Fault> {
+        let mutations = &self.mutations[self.mark.mutations..];
+        let is_taken = |room: LogRoom| room.takes(WriteKind::of_mutations(mutations), self.log_bytes);
+        if mutations.is_empty() || self.log_room.is_none_or(is_taken) { Ok(()) } else { Err(Fault::DiskFull) }
     }
 
     /// Checks that the store evicts only `victims` for the finished unit.

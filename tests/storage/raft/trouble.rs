@@ -112,6 +112,54 @@ async fn without_room_for_a_segment_the_reserve_is_kept() {
     }
 }
 
+/// Goal: on a disk that its own data has filled, deletes commit until their share is used. Keys still expire after that, a
+/// flush commits, and writes then resume on the same disk. A power cut at that point brings nothing back.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn deletes_leave_space_for_expiry_and_a_flush() {
+    let (disk, clock) = (Faulty::new(), Arc::new(ManualClock::new(START)));
+    disk.set_capacity(Some(40 * SEGMENT_BYTES));
+    let node = Node::open(options(&disk, clock.clone(), Durability::Always)).await.expect("a new node");
+    set(&node, "brief", Expiry::After(Ttl::from_millis(1_000).expect("in range")))
+        .await
+        .expect("there is room");
+    let mut written = 0;
+    while set(&node, &format!("k{written}"), Expiry::Never).await.is_ok() {
+        written += 1;
+        assert!(written < 10_000, "the disk never fills up");
+    }
+    // A snapshot would give deletes more space.
+    disk.inject(failing(Operation::Create, "unfinished", ENOSPC));
+    let delete = async |name: &str| {
+        let command = Command::Delete { key: key(name), condition: Condition::Always };
+        node.write(Transaction::single(command), soon()).await.map(drop)
+    };
+    assert_eq!(delete("k0").await, Ok(()));
+    assert!(!is_there(&node, "k0").await && is_there(&node, "k1").await);
+    let mut deletes = 0;
+    let refused = loop {
+        match delete("k0").await {
+            Ok(()) => deletes += 1,
+            Err(error) => break error,
+        }
+        assert!(deletes < 100_000, "deletes have no bound");
+    };
+    assert_eq!(refused, WriteError::OutOfDisk);
+    clock.advance(Duration::from_secs(20));
+    eventually("the sweep", || node.store_status().expirations == 1).await;
+    node.write(Transaction::single(Command::Clear), soon()).await.expect("the flush commits");
+    disk.clear_faults();
+    let deadline = soon();
+    while set(&node, "again", Expiry::Never).await.is_err() {
+        assert!(Instant::now() < deadline, "writes resume");
+        tokio::task::yield_now().await;
+    }
+    let left = disk.after_power_cut(3);
+    node.close().await.expect("a clean stop");
+    let node = Node::open(options(&left, clock, Durability::Always)).await.expect("the node again");
+    assert!(node.store_status().keys == 1 && is_there(&node, "again").await);
+    node.close().await.expect("a clean stop");
+}
+
 /// Writes the same 20 keys again and again. The error says which write was refused, and why.
 async fn overwrite(node: &Node, times: usize) -> Result<(), (usize, WriteError)> {
     for n in 0..times {

@@ -162,6 +162,8 @@ fn what_is_admitted_never_exceeds_what_is_left() {
             true
         };
         while append(Urgency::Ordinary, payload) {}
+        assert!(append(Urgency::Removal, 1), "{payload} {restarted}: the share of deletes");
+        while append(Urgency::Removal, 1) {}
         assert!(append(Urgency::Needed, 1), "{payload} {restarted}: the reserve");
         while append(Urgency::Needed, 1) {}
         let taken = index;

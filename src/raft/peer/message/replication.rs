@@ -212,6 +212,10 @@ pub(crate) struct Report {
     /// The parts of its followed files that it has not applied, with the reasons.
     #[prost(string, optional, tag = "22")]
     pub(crate) unapplied: Option<String>,
+    /// The bytes that its log takes for entries that add no data; the maximum while its disk has space. Missing from a
+    /// version that refuses deletes on a full disk.
+    #[prost(uint64, optional, tag = "23")]
+    pub(crate) log_room_bytes: Option<u64>,
 }
 
 /// The hash of a member's state after an entry.
