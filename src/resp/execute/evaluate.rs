@@ -1,10 +1,12 @@
 //! Has the service run the commands of a connection.
 
+use std::collections::BTreeMap;
 use std::pin::pin;
 
 use tokio::time::Instant;
 
 use crate::commands::{Call, Protocol, Terms};
+use crate::model::Key;
 use crate::resp::control::note_denials;
 use crate::resp::session::{self, Session};
 use crate::service::{Consistency, Error, Executed, Traced};
@@ -74,7 +76,8 @@ pub(super) async fn execute(
     let is_atomic = terms.is_atomic;
     let operation = operation(calls, is_atomic);
     if session.watched.can_return && !is_atomic {
-        terms.watched = session.watched.expected();
+        let visible = visible_to(calls, &session.watched.versions);
+        terms.watched = visible.into_iter().map(|(key, seen)| (key.clone(), seen.version)).collect();
     }
     terms.reports_reads =
         session.pipeline.tracks_other_keys && calls.iter().any(|call| call.spec.reads_other_keys());
@@ -109,4 +112,40 @@ pub(super) async fn execute(
     let guess = if bytes < SMALL_REPLY_BYTES { 0 } else { MAX_GUESS_BYTES.min(2 * bytes) };
     session.reply_bytes = guess.max(replies.wanted_bytes);
     Ok(executed)
+}
+
+/// The watched keys that commands can see. A check of all of them for each read would take quadratic time.
+fn visible_to<'a, T>(calls: &[Call<'_>], watched: &'a BTreeMap<Key, T>) -> BTreeMap<&'a Key, &'a T> {
+    if calls.iter().any(|call| call.spec.reads_other_keys() || call.key_names().next().is_none()) {
+        return watched.iter().collect();
+    }
+    calls.iter().flat_map(Call::keys).filter_map(|key| watched.get_key_value(&key)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::commands::{Requests, find};
+
+    /// Goal: a command checks only the watched keys that it names, unless it can read others.
+    #[test]
+    fn a_command_checks_the_watched_keys_that_it_can_see() {
+        let watched = BTreeMap::from(["a", "b"].map(|name| (Key::parse(name).unwrap(), name)));
+        for (command, visible) in [
+            ("GET c", ""),
+            ("MGET b c b", "b"),
+            ("SORT c BY *", "ab"),
+            ("EVAL x 1 c", "ab"),
+            ("DBSIZE", "ab"),
+        ] {
+            let requests = Requests::of(&Vec::from_iter(command.split(' ').map(str::as_bytes)));
+            let request = requests.iter().next().unwrap();
+            let call = Call { spec: find(&request).unwrap(), request };
+            assert_eq!(
+                String::from_iter(visible_to(&[call], &watched).into_values().copied()),
+                visible,
+                "{command}"
+            );
+        }
+    }
 }

@@ -39,8 +39,7 @@ pub(super) fn is_immediate(spec: &Spec) -> bool {
 
 /// The memory of the queued commands, the watched keys and the subscriptions.
 pub(crate) fn session_bytes(session: &Session) -> usize {
-    let watched: usize =
-        session.watched.versions.keys().map(|key| key.as_bytes().len() + WATCHED_BYTES).sum();
+    let watched = session.watched.name_bytes + session.watched.versions.len() * WATCHED_BYTES;
     let listening = session.listening.as_ref().map_or(0, |own| own.listener.bytes());
     watched + listening + session.queue.as_ref().map_or(0, |queue| queue.bytes)
 }
@@ -141,7 +140,11 @@ async fn note_versions(session: &mut Session, request: &Request<'_>) -> Result<(
         let version = seen.version;
         session.watched.can_return |=
             version == Version::ABSENT || kv.shards.can_swap_elsewhere(key.database());
-        session.watched.has_changed |= session.watched.versions.entry(key).or_insert(seen).version != version;
+        let first = session.watched.versions.entry(key).or_insert_with_key(|key| {
+            session.watched.name_bytes += key.as_bytes().len();
+            seen
+        });
+        session.watched.has_changed |= first.version != version;
     }
     session.client.watched_keys.store(session.watched.versions.len(), Relaxed);
     Ok(())

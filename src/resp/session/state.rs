@@ -153,6 +153,8 @@ impl Queue {
 pub(crate) struct Watched {
     /// Each key as WATCH saw it first.
     pub(crate) versions: BTreeMap<Key, Sighting>,
+    /// The length of all their names.
+    pub(crate) name_bytes: usize,
     /// Whether a WATCH failed. Then EXEC runs nothing: a client that pipelines has not seen the error yet.
     pub(crate) is_broken: bool,
     /// Whether one of them can change and have its version again: another shard can swap it, or it was absent, which an
