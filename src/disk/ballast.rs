@@ -72,16 +72,20 @@ impl Ballast {
         Ok(kept > 0)
     }
 
-    /// Frees all but the space for marks, if that covers `missing_bytes`. Returns whether it did. The snapshot of a flushed
-    /// store may take half of the space for marks too.
+    /// Frees all but the space for marks, if that covers `missing_bytes`, which is 0 if it is not known. Returns whether it did.
+    /// The snapshot of a flushed store may then take half of the space for marks too.
     pub(crate) fn give_for_snapshot(&self, missing_bytes: u64) -> io::Result<bool> {
         let kept = self.bytes()?;
-        let rests = [Ballast::MARKS_BYTES, Ballast::MARKS_BYTES / 2];
-        let Some(rest) = rests.into_iter().find(|rest| kept.saturating_sub(*rest) >= missing_bytes.max(1))
-        else {
-            return Ok(false);
+        let rest = if kept > Ballast::MARKS_BYTES || missing_bytes == 0 {
+            Ballast::MARKS_BYTES
+        } else {
+            Ballast::MARKS_BYTES / 2
         };
-        self.keep(rest).map(|()| true)
+        let is_enough = kept.saturating_sub(rest) >= missing_bytes.max(1);
+        if is_enough {
+            self.keep(rest)?;
+        }
+        Ok(is_enough)
     }
 
     /// Runs `work`. If the disk is full, frees `bytes` and runs it once more.

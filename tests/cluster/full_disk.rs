@@ -238,7 +238,7 @@ fn a_flush_frees_three_full_disks() {
         (0..3).find(|n| *n != leader && nodes[*n].get("/v1/kv/a").status == 200)
     });
     let mut link = Link::to_node(&mut nodes[follower]);
-    let replies = link.pipeline(&["SET seen 1", "GET a"]);
+    let replies = link.calls(&["SET seen 1", "GET a"]);
     assert!(replies[0].starts_with("-MISCONF") && replies[1] == "1", "{replies:?}");
     assert!(replies[0].contains("flush") && replies[0].contains("backup"), "{replies:?}");
     assert_eq!(link.ask(&["EVAL_RO", "return redis.call('GET', KEYS[1])", "1", "a"]), b"$1\r\n1\r\n");

@@ -357,26 +357,20 @@ fn a_full_disk_rejects_scripts_messages_and_stream_writes() {
         ("XREADGROUP GROUP g c STREAMS s >", "-MISCONF"),
     ]);
     link.check(&UNCHANGED);
-    let replies = link.pipeline(&[
-        "SET seen 1",
-        "GET count",
-        "LPUSH list x",
-        "XLEN s",
-        "DEL filler1",
-        "EXISTS filler1",
-    ]);
+    let replies =
+        link.calls(&["SET seen 1", "GET count", "LPUSH list x", "XLEN s", "DEL filler1", "EXISTS filler1"]);
     let replies: Vec<_> = replies.iter().map(|reply| reply.split(' ').next().unwrap_or_default()).collect();
     assert_eq!(
         replies,
         ["-MISCONF", "1", "-MISCONF", "1", "1", "0"],
         "reads and deletes go on beside writes"
     );
-    let replies = link.pipeline(&["SET seen 1", "GET count"]);
+    let replies = link.calls(&["SET seen 1", "GET count"]);
     assert!(replies[0].starts_with("-MISCONF") && replies[1] == "1", "{replies:?}");
     for command in ["EVAL_RO", "EVAL"] {
         assert_eq!(link.ask(&[command, "return redis.call('GET', KEYS[1])", "1", "count"]), b"$1\r\n1\r\n");
     }
-    let replies = link.pipeline(&["MULTI", "DEL count", "SET seen 1", "EXEC", "GET count"]);
+    let replies = link.calls(&["MULTI", "DEL count", "SET seen 1", "EXEC", "GET count"]);
     assert!(replies[3].starts_with("-MISCONF") && replies[4] == "1", "{replies:?}");
     small.clear();
     eventually("writes resume", || (link.call("PUBLISH news accepted") == "1").then_some(()));

@@ -161,18 +161,20 @@ fn what_is_admitted_never_exceeds_what_is_left() {
             index += 1;
             true
         };
-        while append(Urgency::Ordinary, payload) {}
-        assert!(append(Urgency::Removal, 1), "{payload} {restarted}: the share of deletes");
-        while append(Urgency::Removal, 1) {}
-        assert!(append(Urgency::Needed, 1), "{payload} {restarted}: the reserve");
-        while append(Urgency::Needed, 1) {}
-        let taken = index;
+        let wait_for =
+            |count| (0..count).for_each(|_| told.recv_timeout(Duration::from_secs(10)).unwrap().unwrap());
+        let ordinary = (0..).take_while(|_| append(Urgency::Ordinary, payload)).count();
+        wait_for(ordinary);
+        let removals = (0..).take_while(|_| append(Urgency::Removal, 1)).inspect(|_| wait_for(1)).count();
+        assert!(ordinary > 0 && removals > 0, "{payload} {restarted}: the share of deletes");
+        let taken = (0..).take_while(|_| append(Urgency::Needed, 1)).count();
+        assert!(taken > 0, "{payload} {restarted}: the reserve");
         let vote = Vote { term: 9, node: 1, committed: false };
         let (voted, vote_told) = mpsc::channel();
         wal.save_vote(0, vote, Box::new(move |result| voted.send(result).unwrap()));
         vote_told.recv_timeout(Duration::from_secs(10)).expect("the vote waits for nothing").unwrap();
-        (0..taken).for_each(|_| told.recv_timeout(Duration::from_secs(10)).unwrap().unwrap());
-        assert!(taken > 0 && wal.poisoned().is_none());
+        wait_for(taken);
+        assert!(wal.poisoned().is_none());
         disk.set_capacity(None);
         eventually("room again", || matches!(wal.admit(200, Urgency::Ordinary), Admission::Granted(_)));
     }
