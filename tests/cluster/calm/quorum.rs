@@ -62,7 +62,8 @@ fn a_leader_without_a_quorum_blames_only_the_members_that_are_gone() {
     group.kill(followers[0]);
     group.freeze(followers[1]);
     let state = |n| state_of(&group.member(leader).cluster().expect("a status"), group.id(n));
-    let round_trip = format!("kvorum_raft_peer_round_trip_seconds{{peer=\"{}\"", group.id(LEARNER));
+    let peer = format!("peer=\"{}\"", group.id(LEARNER));
+    let is_round_trip = |line: &str| line.starts_with("kvorum_raft_peer_round_trip") && line.contains(&peer);
     let begun = Instant::now();
     while begun.elapsed() < WATCHED {
         assert_eq!(state(LEARNER), "ok", "after {:?}", begun.elapsed());
@@ -71,7 +72,7 @@ fn a_leader_without_a_quorum_blames_only_the_members_that_are_gone() {
         let learner = members.find(|member| member["node"] == group.id(LEARNER)).expect("a member");
         assert!(learner["round_trip_us"].is_u64(), "after {:?}: {learner}", begun.elapsed());
         let metrics = group.member(leader).get("/metrics").expect("a response").body;
-        assert!(String::from_utf8_lossy(&metrics).contains(&round_trip), "after {:?}", begun.elapsed());
+        assert!(String::from_utf8_lossy(&metrics).lines().any(is_round_trip), "after {:?}", begun.elapsed());
         pause(Duration::from_millis(50));
     }
     assert_eq!([state(followers[0]), state(followers[1])], ["silent", "silent"]);
