@@ -8,7 +8,7 @@ use crate::config::{
 };
 use crate::directory::Notes;
 use crate::disk::Real;
-use crate::sizing::{Load, Sizing};
+use crate::sizing::Sizing;
 
 #[derive(Clone)]
 pub(super) struct Setup {
@@ -33,8 +33,7 @@ impl Setup {
             has_resp: loaded.config.resp.listen.is_some() || extras.unix_socket.is_some(),
         };
         let mut config = fit_listeners(loaded.config.clone(), raise_open_files(), listeners);
-        // The log opens before the node knows its data.
-        config.wal.segment_bytes = sizing.disk_sizes(&Load::default()).segment_bytes;
+        config.wal = loaded.sized_wal();
         extras.raft.sizing = sizing;
         let noted_max_bytes = Notes::new(Arc::new(Real), &config.data_dir).max_bytes();
         Setup { config, extras, store: StoreValues::of(loaded), redis, noted_max_bytes }

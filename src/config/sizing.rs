@@ -9,6 +9,7 @@ use super::settings::Config;
 use crate::disk::{Disk, Real, Space, is_tmpfs};
 use crate::sizing::{Configured, Load, Sizing};
 use crate::text::parse_size;
+use crate::wal;
 
 impl Loaded {
     /// The sizing of a node with this configuration on this machine.
@@ -31,6 +32,14 @@ impl Loaded {
             ..Sizing::default()
         };
         place_sizing(Container::apply(Container::read(&Real, extras.memory_bytes).as_ref(), sizing), data_dir)
+    }
+
+    /// The settings with which a log opens, at a start or in an offline command. Neither knows the data by then.
+    pub(crate) fn sized_wal(&self) -> wal::Config {
+        wal::Config {
+            segment_bytes: self.sizing().disk_sizes(&Load::default()).segment_bytes,
+            ..self.config.wal
+        }
     }
 
     /// A program may also have changed the value after it was loaded.

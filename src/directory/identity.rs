@@ -259,18 +259,6 @@ impl Directory {
         self.write(RESTORE, &Format { format: FORMAT })
     }
 
-    /// Marks that a restore is under way, and removes the leftovers of an earlier restore or a first start.
-    pub(crate) fn begin_restore(&self) -> Result<(), OpenError> {
-        self.mark_restore()?;
-        for directory in [self.wal(), self.snapshots()] {
-            for name in self.names(&directory)? {
-                let path = directory.join(name);
-                self.disk.remove(&path).map_err(|error| OpenError::io(path, error))?;
-            }
-        }
-        Ok(())
-    }
-
     /// Removes the mark of a restore, once the node exists.
     pub(crate) fn finish_restore(&self) -> Result<(), OpenError> {
         if !self.is_being_restored()? {

@@ -4,6 +4,7 @@
 //! node.json, join.json, ...  identity         an archive over old files  leftovers
 //! removed or left            retirement       unclean boot               replacement
 //! no peers                   standalone       flags.json, limit.json     notes
+//! restore.json               restoration
 //! ```
 //!
 //! This module reads no entry of the log. `raft::datadir` does, to recover or restore a node.
@@ -13,6 +14,7 @@ mod identity;
 mod leftovers;
 mod notes;
 mod replacement;
+mod restoration;
 mod retirement;
 mod standalone;
 

@@ -20,21 +20,6 @@ use crate::member::hex;
 const REJOIN: &str = "again.json";
 
 impl Directory {
-    /// Removes the leftovers of a restore that is no longer wanted: the cluster exists already, and this node
-    /// joins it.
-    pub(crate) fn abandon_restore(&self) -> Result<(), OpenError> {
-        if !self.is_being_restored()? {
-            return Ok(());
-        }
-        self.begin_restore()?;
-        for directory in [self.wal(), self.snapshots()] {
-            if self.disk().exists(&directory).map_err(|error| OpenError::io(&directory, error))? {
-                self.disk().sync_dir(&directory).map_err(|error| OpenError::io(&directory, error))?;
-            }
-        }
-        self.finish_restore()
-    }
-
     /// The incarnation with which this node asks to join. It stays the same however often the node asks.
     pub(crate) fn new_incarnation(&self) -> Result<u128, OpenError> {
         let join = match self.read::<JoinFile>(REJOIN)? {

@@ -122,4 +122,27 @@ impl Directory {
         }
         self.disk().sync_dir(&aside).and_then(|()| self.disk().sync_dir(self.root())).map_err(io)
     }
+
+    /// Reverses [`Directory::set_aside`], and removes the files that have taken the names since. `node.json` moves last,
+    /// so either move can follow one that was cut off. Nothing moves into a directory that has a node.
+    pub(crate) fn put_back(&self, name: &str) -> Result<(), OpenError> {
+        let (disk, aside) = (self.disk(), self.root().join(name));
+        let io = |error| OpenError::io(&aside, error);
+        if !disk.exists(&aside).map_err(io)? {
+            return Ok(());
+        }
+        let sync = || disk.sync_dir(self.root()).and_then(|()| disk.sync_dir(&aside)).map_err(io);
+        let mut names = if self.has_node()? { Vec::new() } else { self.names(&aside)? };
+        names.sort_by_key(|name| name == NODE);
+        for name in names {
+            let to = self.root().join(&name);
+            if disk.exists(&to).map_err(io)? {
+                disk.remove_dir_all(&to).map_err(io)?;
+            }
+            sync()?;
+            disk.rename(&aside.join(name), &to).map_err(io)?;
+        }
+        sync()?;
+        if self.names(&aside)?.is_empty() { disk.remove_dir_all(&aside).map_err(io) } else { Ok(()) }
+    }
 }

@@ -8,6 +8,7 @@
 //! Each step is durable before the next. The first step changes nothing. Between it and `node.json` the
 //! directory has no node: [`restore`] then starts again from the beginning, and so does a node that begins
 //! with a backup. Any other start refuses the directory. From `node.json` on it is an ordinary directory.
+//! A restore that fails before that removes its files and its mark.
 //!
 //! The new cluster has its own id. Its revision and all versions rise by [`Version::restore_step`]. So no
 //! ETag, no fencing token and no member of an earlier cluster is valid in the new one. The new cluster has one
@@ -66,7 +67,7 @@ pub(crate) type Created = (Restored, Option<ShardId>);
 /// # Errors
 /// [`OpenError::NotEmpty`] and [`OpenError::Locked`] for the directory, [`OpenError::Damaged`] and
 /// [`OpenError::LevelTooHigh`] for the backup. After these the directory holds at most a lock. After any
-/// other error the restore can be repeated.
+/// other error it starts as it did before, and the restore can be repeated.
 pub fn restore(
     disk: Arc<dyn Disk>,
     data_dir: &Path,
@@ -220,6 +221,30 @@ pub(super) fn create(
     let mut rewrite = Rewrite::survey_shard(&**disk, &what.file, shard, change, admin, &mut |done, of| {
         progress(done, 2 * of)
     })?;
+    let was_marked = directory.is_being_restored()?;
+    let written = write_node(directory, &mut rewrite, wal, founders, progress);
+    if written.is_err() && !directory.has_node().unwrap_or(true) {
+        // The first error is the one to report. After a second one the mark stays, as after a crash.
+        _ = if was_marked { directory.clear_restore() } else { directory.abandon_restore() };
+    }
+    let identity = written?;
+    directory.finish_restore()?;
+    let index = rewrite.last_log().index;
+    let globals = rewrite.globals();
+    let restored =
+        Restored { cluster: identity.cluster, index, revision: globals.revision, keys: globals.keys };
+    Ok((restored, rewrite.detached_shard()))
+}
+
+/// Takes the steps from `restore.json` to `node.json`.
+fn write_node(
+    directory: &Directory,
+    rewrite: &mut Rewrite,
+    wal: wal::Config,
+    founders: &BTreeMap<u64, Member>,
+    progress: &mut dyn FnMut(u64, u64),
+) -> Result<Identity, OpenError> {
+    let disk = directory.disk();
     directory.begin_restore()?;
     let identity = directory.first_identity()?;
     rewrite.keep_rules(identity.cluster);
@@ -228,12 +253,7 @@ pub(super) fn create(
     rewrite.write(&**disk, &folder, of, &mut |done, of| progress(of + done, 2 * of))?;
     begin_log(directory, identity, wal, rewrite.last_log())?;
     directory.finish(&identity)?;
-    directory.finish_restore()?;
-    let index = rewrite.last_log().index;
-    let globals = rewrite.globals();
-    let restored =
-        Restored { cluster: identity.cluster, index, revision: globals.revision, keys: globals.keys };
-    Ok((restored, rewrite.detached_shard()))
+    Ok(identity)
 }
 
 /// The membership with all founders as voters. Without founders this node is the only voter.
@@ -267,5 +287,6 @@ fn begin_log(
     log.save_vote(vote, callback());
     log.purge_upto(last_log, callback());
     let results = done.iter().take(2).collect::<Result<(), wal::Error>>();
-    results.and_then(|()| wal.close()).map_err(OpenError::from)
+    // After an error too, the threads of the log must end before its files are removed.
+    results.and(wal.close()).map_err(OpenError::from)
 }

@@ -120,6 +120,8 @@ impl StoppedNode {
         self.mark_standalone()?;
         self.directory.forget_stop()?;
         let folder = Folder::open(Arc::clone(self.directory.disk()), &self.directory.snapshots())?;
+        // The node reserves that space again when it starts.
+        folder.use_ballast(0)?;
         self.replay.continue_with(store);
         std::mem::take(&mut self.replay).save(&self.directory, self.cluster()?, &folder).map(drop)
     }
@@ -131,6 +133,8 @@ impl StoppedNode {
         version.revision += Version(version.revision).restore_step(at.0);
         Seed::remove(directory.disk().as_ref(), directory.root())?;
         let folder = Folder::open(Arc::clone(directory.disk()), &directory.root().join(SEED_FOLDER))?;
+        // The node reserves that space again when it starts.
+        folder.use_ballast(0)?;
         let file = Replay::of_store(store).save(directory, 1, &folder)?;
         if !self.is_empty()? {
             let aside = format!("lost-{}", hex(random_id()));

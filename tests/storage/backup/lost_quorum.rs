@@ -10,12 +10,12 @@ use super::support::*;
 /// How many outcomes of each power cut are looked at.
 const SEEDS: u64 = 4;
 
-fn recover_on(disk: &Faulty) -> Result<Restored, OpenError> {
+pub(super) fn recover_on(disk: &Faulty) -> Result<Restored, OpenError> {
     recover(Arc::new(disk.clone()), data_dir(), log(), clock().as_ref(), &mut |_, _| {})
 }
 
 /// A disk with a stopped node whose log and snapshot hold ten keys, five each.
-async fn stopped() -> Faulty {
+pub(super) async fn stopped() -> Faulty {
     let (disk, clock) = (Faulty::new(), clock());
     let node = open(&disk, &clock).await;
     for number in 0..10 {
@@ -35,9 +35,15 @@ fn files_below(disk: &Faulty, directory: &std::path::Path) -> Vec<String> {
     names.iter().cloned().chain(below).collect()
 }
 
+/// The names of the files that a recovery must keep.
+pub(super) fn old_files(disk: &Faulty) -> Vec<String> {
+    let names = files_below(disk, data_dir()).into_iter();
+    names.filter(|name| name.ends_with(".seg") || name.ends_with(".snap") || name == "node.json").collect()
+}
+
 /// Recovers as often as it takes, and checks that all keys are there and that the old data was set aside
 /// whole.
-async fn assert_recovers(disk: &Faulty, before: &[String], case: &str) {
+pub(super) async fn assert_recovers(disk: &Faulty, before: &[String], case: &str) {
     let recovered = recover_on(disk);
     recovered.unwrap_or_else(|error| panic!("{case}: {error}"));
     let names = disk.read_dir(data_dir()).expect("a directory");
@@ -66,10 +72,7 @@ async fn assert_recovers(disk: &Faulty, before: &[String], case: &str) {
 fn a_crash_at_every_operation_of_a_recovery_is_begun_anew() {
     let runtime = runtime();
     let whole = runtime.block_on(stopped());
-    let segments = files_below(&whole, data_dir()).into_iter();
-    let before: Vec<String> = segments
-        .filter(|name| name.ends_with(".seg") || name.ends_with(".snap") || name == "node.json")
-        .collect();
+    let before = old_files(&whole);
     assert!(before.len() >= 3, "a log, a snapshot and a node: {before:?}");
     for point in 0.. {
         let disk = whole.after_kill();

@@ -5,6 +5,7 @@ mod damage;
 mod lifetimes;
 mod live;
 mod lost_quorum;
+mod no_space;
 mod restored;
 mod seeds;
 pub(crate) mod support;
