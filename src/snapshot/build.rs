@@ -59,6 +59,11 @@ impl Progress {
         self.cancelled.store(true, Ordering::Relaxed);
     }
 
+    /// Fails once the snapshot is cancelled.
+    pub(super) fn check(&self) -> Result<(), Error> {
+        if self.cancelled.load(Ordering::Relaxed) { Err(Error::Cancelled) } else { Ok(()) }
+    }
+
     /// Keys written so far.
     pub fn keys(&self) -> u64 {
         self.keys.load(Ordering::Relaxed)
@@ -122,11 +127,8 @@ pub fn build(
     )?;
     let temporary = folder.temporary()?;
     let header = Header { meta: meta.clone(), globals };
-    let writer = Writer::begin(Arc::clone(temporary.file()), temporary.path().to_owned(), &header)?;
-    let (walked, displaced) = (Packer::new(Kind::Walked), Packer::new(Kind::Displaced));
-    let parts = Packer::new(Kind::Parts);
-    let mut copy = Copy { writer, walked, displaced, parts, progress, pace: folder.pace() };
-    copy.tables(&cut)?;
+    let mut copy = Copy::new(Writer::begin(temporary.output(), &header)?, progress, folder.pace());
+    copy.tables(store)?;
     copy.walk(&mut cut)?;
     // The cut lasts until its collections are written, so that it pays for the nodes that they keep alive.
     copy.side(&cut.side()?)?;
@@ -137,8 +139,8 @@ pub fn build(
 }
 
 /// A snapshot that is being written.
-struct Copy<'a> {
-    writer: Writer,
+pub(super) struct Copy<'a> {
+    writer: Writer<'a>,
     walked: Packer,
     displaced: Packer,
     parts: Packer,
@@ -156,15 +158,18 @@ struct Taken {
 /// Packs a short string, or keeps any other value for later.
 fn take(record: RecordRef<'_>, held: Option<Held>, packer: &mut Packer, taken: &mut Vec<Taken>) {
     let Some(held) = held else { return packer.push(&record) };
-    let RecordRef { slot, key, version, deadline, recency, .. } = record;
-    let record = RecordRef { slot, key: &[], value: &[], version, deadline, recency };
-    taken.push(Taken { record, key: key.into(), held });
+    taken.push(Taken { record: record.head(), key: record.key.into(), held });
 }
 
-impl Copy<'_> {
+impl<'a> Copy<'a> {
+    pub(super) fn new(writer: Writer<'a>, progress: &'a Progress, pace: Pace) -> Copy<'a> {
+        let (walked, displaced) = (Packer::new(Kind::Walked), Packer::new(Kind::Displaced));
+        Copy { writer, walked, displaced, parts: Packer::new(Kind::Parts), progress, pace }
+    }
+
     /// Writes the accounts and the registry as they were at the cut.
-    fn tables(&mut self, cut: &Cut<'_>) -> Result<(), Error> {
-        let (accounts, registry) = cut.store.read().cut_tables().ok_or(Error::Abandoned)?;
+    pub(super) fn tables(&mut self, store: &RwLock<Store>) -> Result<(), Error> {
+        let (accounts, registry) = store.read().cut_tables().ok_or(Error::Abandoned)?;
         account::pack(accounts.iter(), |count, content| self.writer.block(Kind::Accounts, count, content))?;
         if let Some(shard) = registry.shard() {
             self.writer.block(Kind::Shard, 1, &encode_shard_state(shard))?;
@@ -179,7 +184,7 @@ impl Copy<'_> {
             let mut taken = Vec::new();
             let mut visit = |record: RecordRef<'_>, held| take(record, held, &mut self.walked, &mut taken);
             let walk = cut.walk(&mut self.pace, &mut visit)?;
-            self.check_cancelled()?;
+            self.progress.check()?;
             self.values(Kind::Walked, taken)?;
             if cut.is_side_due() {
                 self.side(&cut.side()?)?;
@@ -193,21 +198,29 @@ impl Copy<'_> {
         Ok(())
     }
 
-    fn check_cancelled(&self) -> Result<(), Error> {
-        if self.progress.cancelled.load(Ordering::Relaxed) { Err(Error::Cancelled) } else { Ok(()) }
-    }
-
     /// Writes displaced records one by one, because a long string is rebuilt only for its visit.
     fn side(&mut self, side: &Side) -> Result<(), Error> {
         let mut result = Ok(());
         side.visit_all(&mut |record, held| {
             if result.is_ok() {
-                let mut taken = Vec::new();
-                take(record, held, &mut self.displaced, &mut taken);
-                result = self.values(Kind::Displaced, taken).and_then(|()| self.write());
+                result = self.record(Kind::Displaced, record, held);
             }
         });
         result
+    }
+
+    /// Adds one record, and writes the blocks that it completes. `kind` is that of a string.
+    pub(super) fn record(
+        &mut self,
+        kind: Kind,
+        record: RecordRef<'_>,
+        held: Option<Held>,
+    ) -> Result<(), Error> {
+        let mut taken = Vec::new();
+        let packer = if kind == Kind::Walked { &mut self.walked } else { &mut self.displaced };
+        take(record, held, packer, &mut taken);
+        self.values(kind, taken)?;
+        self.write()
     }
 
     /// Writes values bit by bit, so that one of any size needs little memory. `kind` is that of a string.
@@ -247,7 +260,7 @@ impl Copy<'_> {
                 }
             }
             if number > 0 {
-                self.check_cancelled()?;
+                self.progress.check()?;
                 self.write()?;
                 self.pace.rest();
             }
@@ -268,7 +281,7 @@ impl Copy<'_> {
         self.writer.begin_long(kind, head.len() + length);
         self.writer.continue_long(&head)?;
         for window in windows {
-            self.check_cancelled()?;
+            self.progress.check()?;
             self.pace.work(|| self.writer.continue_long(window.as_ref()))?;
             self.progress.bytes.store(self.writer.written(), Ordering::Relaxed);
             self.pace.rest();
@@ -293,7 +306,7 @@ impl Copy<'_> {
         pace.work(|| [walked, displaced, parts].into_iter().try_for_each(|packer| packer.drain(&mut write)))
     }
 
-    fn finish(mut self) -> Result<(), Error> {
+    pub(super) fn finish(mut self) -> Result<(), Error> {
         self.parts.close();
         self.walked.close();
         self.displaced.close();

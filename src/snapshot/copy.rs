@@ -11,7 +11,7 @@ use crate::store::RecordRef;
 
 /// The new snapshot, which is being written.
 pub(super) struct Copy {
-    pub(super) writer: Writer,
+    pub(super) writer: Writer<'static>,
     walked: Packer,
     displaced: Packer,
     parts: Packer,
@@ -20,7 +20,7 @@ pub(super) struct Copy {
 }
 
 impl Copy {
-    pub(super) fn new(writer: Writer) -> Copy {
+    pub(super) fn new(writer: Writer<'static>) -> Copy {
         let (walked, displaced) = (Packer::new(Kind::Walked), Packer::new(Kind::Displaced));
         Copy { writer, walked, displaced, parts: Packer::new(Kind::Parts), next: Slot(0) }
     }

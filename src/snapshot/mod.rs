@@ -24,6 +24,8 @@
 //!                                                    `--> Sending: as it is, to elsewhere
 //! ```
 //!
+//! Without space for a file, `stream` feeds a [`Sending`] directly from the running store.
+//!
 //! Invariants:
 //!
 //! * A file gets the name of a snapshot only after it was written, synced, read back and verified. A crash at
@@ -51,9 +53,11 @@ mod header;
 mod live;
 mod load;
 mod pace;
+mod pipe;
 mod reader;
 mod record;
 mod rewrite;
+mod stream;
 mod temporary;
 mod transfer;
 mod verify;
@@ -72,6 +76,7 @@ pub(crate) use live::{DataVersion, LiveContents};
 pub use load::Loaded;
 pub(crate) use rewrite::AdminPassword;
 pub use rewrite::{Change, Deadlines, Rewrite};
+pub(crate) use stream::stream;
 pub use transfer::{Receiving, Sending};
 pub use verify::{Summary, level, verify};
 pub(crate) use verify::{Verified, has_shard, header, verify_backup, verify_upload};

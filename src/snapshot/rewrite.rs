@@ -281,9 +281,7 @@ impl Rewrite {
         let last_log = self.last_log;
         let meta = Meta { cluster, last_log, membership, membership_log: Some(last_log) };
         let header = Header { meta, globals: self.globals };
-        let file = Arc::clone(temporary.file());
-        let path = temporary.path().to_owned();
-        let mut copy = Copy::new(Writer::begin(file, path, &header)?);
+        let mut copy = Copy::new(Writer::begin(temporary.output(), &header)?);
         let archive = Archive::open(disk, &self.path)?;
         let (mut tally, mut numbering) = (Tally::new(self.globals), self.numbering.clone());
         for (place, source) in self.sources.iter().enumerate() {

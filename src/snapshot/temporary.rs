@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::error::Error;
+use super::writer::Output;
 use crate::disk::{Disk, File, TEMPORARY};
 
 /// A file under a temporary name. It is removed when this is dropped without [`Temporary::publish`].
@@ -27,6 +28,11 @@ impl Temporary {
     /// The file.
     pub(super) fn file(&self) -> &Arc<dyn File> {
         &self.file
+    }
+
+    /// The file as the destination of a writer.
+    pub(super) fn output<'a>(&self) -> Output<'a> {
+        Output::File(Arc::clone(&self.file), self.path.clone())
     }
 
     /// Its temporary name.

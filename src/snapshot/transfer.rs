@@ -8,7 +8,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::error::Error;
-use super::header::Meta;
+use super::header::{Header, Meta};
+use super::pipe::Outlet;
 use super::reader::Reader;
 use super::temporary::Temporary;
 use crate::disk::{Disk, File};
@@ -21,12 +22,18 @@ const SYNC_BYTES: u64 = 1 << 20;
 /// A snapshot that is sent, from front to back.
 #[derive(Debug)]
 pub struct Sending {
-    file: Arc<dyn File>,
-    path: PathBuf,
+    source: Source,
     meta: Meta,
     globals: Globals,
     bytes: u64,
     at: u64,
+}
+
+#[derive(Debug)]
+enum Source {
+    File(Arc<dyn File>, PathBuf),
+    /// A stream can be read only once, so its state as a shard comes beside it.
+    Stream(Outlet, Option<Arc<ShardState>>),
 }
 
 impl Sending {
@@ -37,7 +44,18 @@ impl Sending {
         let globals = reader.header().globals;
         let file = Arc::clone(reader.file());
         let bytes = reader.length();
-        Ok(Sending { file, path: path.to_owned(), meta, globals, bytes, at: 0 })
+        Ok(Sending { source: Source::File(file, path.to_owned()), meta, globals, bytes, at: 0 })
+    }
+
+    /// A snapshot of `bytes` that another thread encodes while it is read.
+    pub(super) fn of_stream(
+        header: Header,
+        shard: Option<Arc<ShardState>>,
+        bytes: u64,
+        outlet: Outlet,
+    ) -> Sending {
+        let Header { meta, globals } = header;
+        Sending { source: Source::Stream(outlet, shard), meta, globals, bytes, at: 0 }
     }
 
     /// Its cluster and its position in the log.
@@ -57,18 +75,28 @@ impl Sending {
 
     /// Its state as a shard, if it has one. Blocks.
     pub(crate) fn shard_state(&self) -> Result<Option<ShardState>, Error> {
-        Reader::within(Arc::clone(&self.file), &self.path, 0..self.bytes)?.find_shard_state()
+        match &self.source {
+            Source::File(file, path) => {
+                Reader::within(Arc::clone(file), path, 0..self.bytes)?.find_shard_state()
+            }
+            Source::Stream(_, shard) => Ok(shard.as_deref().cloned()),
+        }
     }
 
     /// Reads the next piece: `most` bytes, or fewer at the end of the file. An empty piece marks the end.
     /// Blocks.
     ///
     /// # Errors
-    /// [`Error::Io`].
+    /// [`Error::Io`], and [`Error::Cancelled`] if a stream has ended early.
     pub fn next(&mut self, most: usize) -> Result<Vec<u8>, Error> {
         let left = usize::try_from(self.bytes - self.at).unwrap_or(usize::MAX);
         let mut piece = vec![0; most.min(left)];
-        self.file.read_exact_at(self.at, &mut piece).map_err(Error::io("reading", &self.path))?;
+        match &mut self.source {
+            Source::File(file, path) => {
+                file.read_exact_at(self.at, &mut piece).map_err(Error::io("reading", path))?
+            }
+            Source::Stream(outlet, _) => outlet.read(&mut piece)?,
+        }
         self.at += piece.len() as u64;
         Ok(piece)
     }

@@ -21,10 +21,16 @@ const SYNC_BYTES: u64 = 256 << 10;
 const SLOW_SYNC: Duration = Duration::from_millis(5);
 const MAX_SYNC_BYTES: u64 = 4 << 20;
 
+/// The destination of a snapshot.
+pub(super) enum Output<'a> {
+    /// An empty file, and its path for error messages.
+    File(Arc<dyn File>, PathBuf),
+    Stream(&'a mut dyn FnMut(&[u8]) -> Result<(), Error>),
+}
+
 /// A snapshot that is being written. The file is no snapshot before [`Writer::finish`] has returned.
-pub(super) struct Writer {
-    file: Arc<dyn File>,
-    path: PathBuf,
+pub(super) struct Writer<'a> {
+    output: Output<'a>,
     at: u64,
     synced: u64,
     sync_bytes: u64,
@@ -45,13 +51,12 @@ struct Long {
     left: usize,
 }
 
-impl Writer {
-    /// Begins an empty file. `path` is for error messages.
-    pub(super) fn begin(file: Arc<dyn File>, path: PathBuf, header: &Header) -> Result<Writer, Error> {
+impl<'a> Writer<'a> {
+    /// Writes the header.
+    pub(super) fn begin(output: Output<'a>, header: &Header) -> Result<Writer<'a>, Error> {
         let (bytes, checksum) = header.encode();
         let mut writer = Writer {
-            file,
-            path,
+            output,
             at: 0,
             synced: 0,
             sync_bytes: SYNC_BYTES,
@@ -126,12 +131,14 @@ impl Writer {
         let end = self.totals.encode(self.hash.digest128());
         self.framed(Label::new(Kind::End, 0), &end)?;
         self.append(&MARK)?;
-        self.file.sync_all().map_err(Error::io("syncing", &self.path))
+        let Output::File(file, path) = &self.output else { return Ok(()) };
+        file.sync_all().map_err(Error::io("syncing", path))
     }
 
     fn sync(&mut self) -> Result<(), Error> {
+        let Output::File(file, path) = &self.output else { return Ok(()) };
         let time = Stopwatch::start();
-        self.file.sync_data().map_err(Error::io("syncing", &self.path))?;
+        file.sync_data().map_err(Error::io("syncing", path))?;
         self.synced = self.at;
         if time.elapsed() >= SLOW_SYNC {
             self.sync_bytes = MAX_SYNC_BYTES.min(2 * self.sync_bytes);
@@ -147,7 +154,10 @@ impl Writer {
     }
 
     fn append(&mut self, bytes: &[u8]) -> Result<(), Error> {
-        self.file.write_at(self.at, bytes).map_err(Error::io("writing", &self.path))?;
+        match &mut self.output {
+            Output::File(file, path) => file.write_at(self.at, bytes).map_err(Error::io("writing", path))?,
+            Output::Stream(write) => write(bytes)?,
+        }
         self.hash.update(bytes);
         self.at += bytes.len() as u64;
         Ok(())

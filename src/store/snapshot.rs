@@ -43,6 +43,14 @@ impl Store {
         }
     }
 
+    /// Starts a walk of the cut at its first slot. Only a walk that `is_repeated` can be followed by another one, and
+    /// the caller keeps the displaced entries for that.
+    pub(crate) fn rewind_cut(&mut self, is_repeated: bool) {
+        if let Some(cut) = &mut self.cut {
+            cut.rewind(is_repeated);
+        }
+    }
+
     /// The accounts and the registry of the cut. `None` if there is none.
     pub(crate) fn cut_tables(&self) -> Option<(Records, Arc<Registry>)> {
         self.cut.as_ref().map(|cut| cut.tables.clone())

@@ -13,26 +13,21 @@ use std::sync::Arc;
 
 use serde_json::json;
 
+use super::download::{Download, Request};
 use super::files::{about_snapshot, failed, location, of_snapshot, resolve};
 use super::settings::loaded;
 use super::{past, rotation};
 use crate::cli::arguments::backup::Backup;
 use crate::cli::arguments::root::{Recover, Restore};
-use crate::cli::arguments::server::Server;
-use crate::cli::client::exchange::Call;
-use crate::cli::client::http::{Stream, stream};
 use crate::cli::exit::{Exit, Failure, of_open};
 use crate::cli::terminal::progress::Progress;
 use crate::cli::terminal::{input, output};
 use crate::clock::{Clock, SystemClock};
 use crate::disk::{Disk, File, Real, TEMPORARY};
-use crate::model::ShardId;
+use crate::model::{ClockOffset, ShardId};
 use crate::raft::{self, Moment};
 use crate::snapshot;
 use crate::text::shell_word;
-
-/// Length of a piece on its way from the server to the file.
-const PIECE_BYTES: usize = 128 << 10;
 
 /// The file is synced each time after this many bytes, so that the last sync is short.
 const SYNC_BYTES: u64 = 8 << 20;
@@ -43,6 +38,7 @@ const MAX_LISTED: usize = 20;
 /// Fetches a backup into a local file.
 pub(super) fn backup(backup: &Backup) -> Result<Exit, Failure> {
     let moment = backup.at.map(Moment::At).or(backup.before_index.map(Moment::BeforeIndex));
+    let request = Request::new(&backup.server, backup.local);
     if backup.file.as_os_str() == "-" {
         if moment.is_some() {
             return Err(Failure::new(Exit::Usage, "--at and --before-index need a file to write to"));
@@ -54,9 +50,7 @@ pub(super) fn backup(backup: &Backup) -> Result<Exit, Failure> {
             ));
         }
         let to_stdout = |error| failed(Path::new("standard output"), &error);
-        let request = request(backup.local);
-        let mut stream = stream(&backup.server, &request)?;
-        copy(&mut stream, &mut |piece| io::stdout().write_all(piece).map_err(to_stdout))?;
+        request.send()?.copy(&mut |piece| io::stdout().write_all(piece).map_err(to_stdout))?;
         return io::stdout().flush().map(|()| Exit::Done).map_err(to_stdout);
     }
     let dated = backup.keep.map(|_| rotation::path(&backup.file, SystemClock.wall()));
@@ -64,7 +58,7 @@ pub(super) fn backup(backup: &Backup) -> Result<Exit, Failure> {
     check_free(path, backup.force)?;
     let summary = match moment.zip(backup.server.data_dir.as_ref()) {
         Some((moment, data_dir)) => past::save(data_dir, moment, path)?,
-        None => download(&backup.server, backup.local, path)?.keep(path)?,
+        None => download(&request, path)?.0.keep(path)?,
     };
     if let Some(keep) = backup.keep {
         // The new backup stays even if a wrong clock has given others a later time.
@@ -77,16 +71,6 @@ pub(super) fn backup(backup: &Backup) -> Result<Exit, Failure> {
     about_snapshot(path, &summary, "saved and verified", backup.server.json)
 }
 
-pub(super) fn request(is_local: bool) -> Call<'static> {
-    Call {
-        method: "GET",
-        path: if is_local { "/v1/admin/backup?local=true" } else { "/v1/admin/backup" }.to_owned(),
-        headers: vec![("Accept", "application/octet-stream".to_owned())],
-        patient: true,
-        ..Call::default()
-    }
-}
-
 pub(super) fn check_free(path: &Path, force: bool) -> Result<(), Failure> {
     if !force && Real.exists(path).map_err(|error| failed(path, &error))? {
         let there = format!("{} already exists; use --force to overwrite it", path.display());
@@ -95,30 +79,15 @@ pub(super) fn check_free(path: &Path, force: bool) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Fetches a backup into a temporary file.
-pub(super) fn download(server: &Server, is_local: bool, beside: &Path) -> Result<Arriving, Failure> {
+/// Fetches a backup into a temporary file. A stopped node also gives its offset of the wall clock.
+pub(super) fn download(
+    request: &Request<'_>,
+    beside: &Path,
+) -> Result<(Arriving, Option<ClockOffset>), Failure> {
     let mut arriving = Arriving::create(beside)?;
-    copy(&mut stream(server, &request(is_local))?, &mut |piece| arriving.write(piece))?;
-    Ok(arriving)
-}
-
-/// Reads a stream to its end, and passes each piece to `write`.
-pub(super) fn copy(
-    from: &mut Stream<'_>,
-    write: &mut dyn FnMut(&[u8]) -> Result<(), Failure>,
-) -> Result<Exit, Failure> {
-    let mut progress = Progress::new("backup");
-    let mut piece = vec![0; PIECE_BYTES];
-    let mut done = 0;
-    loop {
-        let length = from.read(&mut piece)?;
-        if length == 0 {
-            return Ok(Exit::Done);
-        }
-        write(piece.get(..length).unwrap_or_default())?;
-        done += length as u64;
-        progress.at(done, from.length());
-    }
+    let mut download = request.send()?;
+    download.copy(&mut |piece| arriving.write(piece))?;
+    Ok((arriving, if let Download::Stopped(_, offset) = download { Some(offset) } else { None }))
 }
 
 /// A file that is arriving, under a temporary name beside its final path. Dropping it without [`Arriving::publish`]
@@ -204,14 +173,15 @@ pub(crate) fn restore(restore: &Restore) -> Result<Exit, Failure> {
     let file = if location(file)?.is_some() { resolve(file)? } else { find(file)? };
     input::expect_regular(&file)?;
     reject_rdb(&file)?;
-    let config = loaded(&home.settings())?.config;
+    let loaded = loaded(&home.settings())?;
+    let config = &loaded.config;
     let what = raft::Restore { file, lifetimes: (*ttl).into(), motive: raft::Motive::Request };
     let what = (&what, shard.map(ShardId));
     let mut progress = Progress::new("restore");
     let restored = raft::restore_shard(
         Arc::new(Real),
         &config.data_dir,
-        config.wal,
+        loaded.sized_wal(),
         &SystemClock,
         what,
         &mut |done, of| {
@@ -258,7 +228,8 @@ fn find(file: &Path) -> Result<PathBuf, Failure> {
 /// Makes one of the remaining nodes a cluster of its own.
 pub(crate) fn recover(recover: &Recover) -> Result<Exit, Failure> {
     let Recover { home, yes, json } = recover;
-    let config = loaded(&home.settings())?.config;
+    let loaded = loaded(&home.settings())?;
+    let config = &loaded.config;
     let directory = config.data_dir.display();
     let question = format!(
         "This turns {directory} into a new single-node cluster. Acknowledged writes that only other nodes \
@@ -267,11 +238,17 @@ pub(crate) fn recover(recover: &Recover) -> Result<Exit, Failure> {
     if !*yes && !input::confirmed(&question, "cannot confirm without a terminal: use --yes to recover")? {
         return Ok(Exit::Negative);
     }
+    output::show_warnings();
     let mut progress = Progress::new("recover");
-    let recovered =
-        raft::recover_shard(Arc::new(Real), &config.data_dir, config.wal, &SystemClock, &mut |done, of| {
+    let recovered = raft::recover_shard(
+        Arc::new(Real),
+        &config.data_dir,
+        loaded.sized_wal(),
+        &SystemClock,
+        &mut |done, of| {
             progress.at(done, of);
-        });
+        },
+    );
     drop(progress);
     tell(recovered, &config.data_dir, *json)
 }

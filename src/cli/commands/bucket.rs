@@ -5,11 +5,10 @@ use rustix::fs::Mode;
 use rustix::process::umask;
 use serde_json::json;
 
-use super::backup::{copy, request};
+use super::download::Request;
 use super::files::{about_snapshot, failed, location, of_snapshot};
 use crate::bucket::{Folder, Location, Name, Retention, Upload};
 use crate::cli::arguments::backup::Backup;
-use crate::cli::client::http::stream;
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::terminal::figures::{Unit, shown};
 use crate::cli::terminal::output::{self, Table};
@@ -70,16 +69,16 @@ fn upload(location: &Location, backup: &Backup) -> Result<Exit, Failure> {
     }
     // A restore takes the newest regular backup.
     let owner = if Name::parse(&name).is_some() { folder.owner().map_err(io)? } else { None };
-    let request = request(backup.local);
-    let mut stream = stream(&backup.server, &request)?;
-    if let Some(owner) = owner.filter(|owner| stream.cluster.as_ref() != Some(&owner.cluster)) {
+    let request = Request::new(&backup.server, backup.local);
+    let mut download = request.send()?;
+    if let Some(owner) = owner.filter(|owner| download.cluster().as_ref() != Some(&owner.cluster)) {
         return Err(Failure::new(
             Exit::Refused,
             format!("{location} belongs to cluster {}: use another prefix", owner.cluster),
         ));
     }
-    let mut upload = Upload::begin(&folder, &name, stream.length()).map_err(io)?;
-    copy(&mut stream, &mut |piece| upload.write(Bytes::copy_from_slice(piece)).map_err(io))?;
+    let mut upload = Upload::begin(&folder, &name, download.length()).map_err(io)?;
+    download.copy(&mut |piece| upload.write(Bytes::copy_from_slice(piece)).map_err(io))?;
     upload.finish().map_err(io)?;
     let summary =
         snapshot::verify_upload(&folder, &name).map_err(|error| Failure::of(of_snapshot(&error), &error))?;

@@ -6,6 +6,7 @@ use std::path::Path;
 use serde_json::json;
 
 use super::backup::{Arriving, check_free, download};
+use super::download::Request;
 use super::files::{failed, of_snapshot};
 use crate::cli::arguments::import::{Export, Reader};
 use crate::cli::arguments::server::Server;
@@ -39,7 +40,8 @@ pub(crate) fn export(export: &Export) -> Result<Exit, Failure> {
     check_free(file, *force || is_piped)?;
     let beside =
         if is_piped { std::env::temp_dir().join("kvorum") } else { file.with_added_extension("backup") };
-    let fetched = from.is_none().then(|| download(server, *local, &beside)).transpose()?;
+    let request = Request::new(server, *local);
+    let (fetched, noted_offset) = from.is_none().then(|| download(&request, &beside)).transpose()?.unzip();
     let backup = from.as_deref().or(fetched.as_ref().map(Arriving::path)).expect("one of the two is set");
     if from.is_some() || *local {
         warn_if_partial(backup)?;
@@ -52,8 +54,11 @@ pub(crate) fn export(export: &Export) -> Result<Exit, Failure> {
         Reader::Redis88 => Dialect::Redis88,
         Reader::Valkey91 => Dialect::Valkey91,
     });
-    // A backup does not record the wall clock of its time.
-    let offset = if from.is_some() { ClockOffset::default() } else { clock_offset(server)? };
+    let offset = match noted_offset {
+        // A backup does not record the wall clock of its time.
+        None => ClockOffset::default(),
+        Some(noted) => noted.map_or_else(|| clock_offset(server), Ok)?,
+    };
     if is_piped {
         let to_stdout = |error| failed(Path::new("standard output"), &error);
         convert(backup, dialect, offset, &mut |piece| io::stdout().write_all(piece).map_err(to_stdout))?;

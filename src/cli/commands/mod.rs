@@ -8,6 +8,7 @@ pub(super) mod certificates;
 pub(super) mod cluster;
 mod cluster_settings;
 pub(super) mod command;
+mod download;
 pub(super) mod evict;
 pub(super) mod export;
 pub(super) mod files;

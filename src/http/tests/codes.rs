@@ -61,6 +61,7 @@ const ELSEWHERE_OF: &[(&str, Code, &str)] = &[
         Code::Conflict,
         "it takes a second shard below level 6; putEvictionRule makes the same check",
     ),
+    ("getBackup", Code::OutOfDisk, "it takes a second shard whose version streams no backup from memory"),
     ("placeKeys", Code::OutOfDisk, "as addShard"),
     ("rebalance", Code::OutOfDisk, "as addShard"),
     ("removeShard", Code::OutOfDisk, "as addShard"),

@@ -3,8 +3,10 @@
 //! ```text
 //! wal/, snapshots/  recovery         a backup          restore
 //! no quorum left    lost_quorum      an earlier state  past
+//! a stopped node    last_state
 //! ```
 
+mod last_state;
 mod lost_quorum;
 mod past;
 mod recovery;
@@ -13,6 +15,7 @@ mod restore;
 mod stopped;
 mod time_note;
 
+pub(crate) use last_state::LastState;
 pub use lost_quorum::recover;
 pub(crate) use lost_quorum::recover_shard;
 pub use past::replay_log;

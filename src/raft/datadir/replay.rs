@@ -15,7 +15,7 @@ use crate::raft::OpenError;
 use crate::raft::types::GROUP;
 use crate::raft::types::{StoredMembership, decode_membership, encode_membership, from_record, from_wal};
 use crate::snapshot::{self, DataVersion, Folder, Loaded, Progress};
-use crate::store::{Effects, Prebuilt, Store};
+use crate::store::{Effects, Globals, Prebuilt, Store};
 use crate::wal::{self, Frozen, Identity, Survey};
 
 /// Bytes of log that are read at a time.
@@ -85,12 +85,13 @@ impl Replay {
         Replay::new(snapshots.load_newest(identity.cluster)?)?.with_log(directory, survey)
     }
 
-    /// The same, if all of it belongs to one history.
+    /// The same, if all of it belongs to one history. It changes no file.
     pub(super) fn of_history(directory: &Directory, identity: &Identity) -> Result<Replay, OpenError> {
         let survey = Survey::of(directory.disk().as_ref(), &directory.wal(), identity)?;
         directory.check_one_log(&survey, identity)?;
-        let snapshots = Folder::open(Arc::clone(directory.disk()), &directory.snapshots())?;
-        let loaded = snapshots.load_newest(identity.cluster)?;
+        let snapshots = Folder::for_reading(Arc::clone(directory.disk()), &directory.snapshots());
+        let has_none = directory.names(&directory.snapshots())?.is_empty();
+        let loaded = if has_none { None } else { snapshots.load_newest(identity.cluster)? };
         let meta = loaded.as_ref().map(|loaded| loaded.meta.clone());
         let replay = Replay::new(loaded)?;
         if let Some(meta) = &meta {
@@ -168,16 +169,26 @@ impl Replay {
 
     /// Writes a snapshot of the store into `folder`.
     pub(super) fn save(
-        mut self,
+        self,
         directory: &Directory,
         cluster: u128,
         folder: &Folder,
     ) -> Result<PathBuf, OpenError> {
+        let (store, globals, meta) = self.into_cut(directory, cluster)?;
+        Ok(snapshot::build(&store, globals, meta, folder, &Progress::default())?.path)
+    }
+
+    /// Begins the cut for a snapshot of the store.
+    pub(super) fn into_cut(
+        mut self,
+        directory: &Directory,
+        cluster: u128,
+    ) -> Result<(RwLock<Store>, Globals, snapshot::Meta), OpenError> {
         let last_log = self.last.ok_or_else(|| directory.foreign("the node in it has no data"))?;
         let membership = encode_membership(self.membership.membership());
         let meta = snapshot::Meta { cluster, last_log, membership, membership_log: Some(last_log) };
         let globals = self.store.begin_cut(SIDE_BUFFER_BYTES).expect("a new store has no cut");
-        Ok(snapshot::build(&RwLock::new(self.store), globals, meta, folder, &Progress::default())?.path)
+        Ok((RwLock::new(self.store), globals, meta))
     }
 
     /// Applies the part of the next entry before its first flush, or its first delete of `key`. Without either, it applies nothing.

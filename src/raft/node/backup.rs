@@ -17,6 +17,8 @@ pub(super) const MAX_CONCURRENT_BACKUPS: usize = 2;
 /// Limits concurrent downloads, and remembers when the last one was complete.
 pub(super) struct BackupSlots {
     places: Arc<Semaphore>,
+    /// Each download that streams from the store holds a clone.
+    streams: Arc<()>,
     clock: Arc<dyn Clock>,
     /// Wall time in milliseconds; 0 if no download was complete since the start.
     finished_ms: Arc<AtomicU64>,
@@ -26,6 +28,7 @@ impl BackupSlots {
     pub(super) fn new(clock: Arc<dyn Clock>) -> BackupSlots {
         BackupSlots {
             places: Arc::new(Semaphore::new(MAX_CONCURRENT_BACKUPS)),
+            streams: Arc::default(),
             clock,
             finished_ms: Arc::default(),
         }
@@ -37,6 +40,15 @@ impl BackupSlots {
         let clock = Arc::clone(&self.clock);
         let finished_ms = Arc::clone(&self.finished_ms);
         Some(BackupSlot { _place: place, clock, finished_ms })
+    }
+
+    /// Counts a download as streaming from the store, until the result is dropped.
+    pub(super) fn note_stream(&self) -> Arc<()> {
+        Arc::clone(&self.streams)
+    }
+
+    pub(super) fn is_streaming(&self) -> bool {
+        Arc::strong_count(&self.streams) > 1
     }
 
     /// Wall time at which a client last completed a download.
@@ -80,7 +92,7 @@ impl Backup {
     /// Blocks.
     ///
     /// # Errors
-    /// The disk failed. The pieces so far are no usable backup.
+    /// The disk failed, or the stream from the store was aborted. The pieces so far are no usable backup.
     pub fn next(&mut self, most: usize) -> Result<Vec<u8>, Error> {
         let piece = self.sending.next(most)?;
         if piece.is_empty() {

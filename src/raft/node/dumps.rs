@@ -1,23 +1,31 @@
 //! Reads of the whole store for files outside the data directory.
 
 use std::io;
+use std::pin::pin;
+use std::sync::Arc;
 
-use tokio::time::{Duration, Instant, sleep, timeout_at};
+use tokio::sync::oneshot;
+use tokio::time::{Duration, Instant, sleep, timeout, timeout_at};
 
 use super::backup::Backup;
 use super::group::Group;
 use super::handle::Node;
 use super::maintenance::SECOND;
+use crate::boxed::boxed;
 use crate::clock::Stopwatch;
 use crate::model::ClockOffset;
 use crate::raft::AdminError;
+use crate::raft::apply::SnapshotPermit;
 use crate::raft::status::Taken;
 use crate::sizing::snapshot_space_bytes;
-use crate::snapshot::{DataVersion, LiveContents};
+use crate::snapshot::{DataVersion, LiveContents, Sending};
 
 /// Maximum wait of the last dump for entries in flight. A later one only keeps the next start from loading changed files.
 const IN_FLIGHT_TIMEOUT: Duration = Duration::from_secs(5);
 const IN_FLIGHT_CHECK_INTERVAL: Duration = Duration::from_millis(5);
+
+/// How long a backup waits for one that streams from the store.
+const STREAM_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The store of this node as the source of a dump.
 #[derive(Clone, Copy)]
@@ -75,15 +83,58 @@ impl Dumps<'_> {
 
 impl Group {
     /// Takes a snapshot for a download. Waits if another one is under way.
+    ///
+    /// A file comes first, because a stream from the store delays all snapshots for as long as its client reads.
     pub(super) async fn backup(&self) -> Result<Backup, AdminError> {
         let slot = self.host.backup_slots.try_acquire().ok_or(AdminError::Busy)?;
         let stopwatch = Stopwatch::start();
         self.catch_up_time().await;
-        let (snapshot, sending) =
-            self.snapshots.take_to_send(self.snapshots.permit().await?, &self.replica).await?;
-        let taken = Taken::of(&sending, stopwatch.elapsed());
-        self.adopt(&snapshot, stopwatch).await?;
-        Ok(Backup::new(taken, sending, slot))
+        let written = self.snapshots.take_to_send(self.backup_permit().await?, &self.replica).await;
+        let sending = match written.map_err(AdminError::from) {
+            Err(AdminError::OutOfDisk) => self.stream_backup().await?,
+            written => {
+                let (snapshot, sending) = written?;
+                self.adopt(&snapshot, stopwatch).await?;
+                sending
+            }
+        };
+        Ok(Backup::new(Taken::of(&sending, stopwatch.elapsed()), sending, slot))
+    }
+
+    /// Waits for a snapshot, but not for a stream. Two backups of several shards would otherwise wait for each other.
+    async fn backup_permit(&self) -> Result<SnapshotPermit, AdminError> {
+        let mut permit = pin!(self.snapshots.permit());
+        loop {
+            match timeout(STREAM_TIMEOUT, &mut permit).await {
+                Ok(permit) => return Ok(permit?),
+                Err(_) if self.host.backup_slots.is_streaming() => return Err(AdminError::Busy),
+                Err(_) => {}
+            }
+        }
+    }
+
+    /// Starts a task that streams the store until its reader is done or gone, or until the node stops.
+    async fn stream_backup(&self) -> Result<Sending, AdminError> {
+        let permit = self.backup_permit().await?;
+        let note = self.host.backup_slots.note_stream();
+        let (snapshots, replica) = (self.snapshots.clone(), Arc::clone(&self.replica));
+        // Clients need the other half.
+        let spare_bytes = self.batcher.memory.spare_bytes() / 2;
+        let (sender, ready) = oneshot::channel();
+        let task = self.host.runtime.spawn(boxed(async move {
+            let _note = note;
+            let streamed =
+                snapshots.stream(permit, &replica, spare_bytes, |sending| _ = sender.send(sending));
+            streamed.await.map_err(AdminError::from).inspect_err(|error| {
+                if !matches!(error, AdminError::Unavailable) {
+                    tracing::warn!(%error, "a backup that streams from memory was aborted");
+                }
+            })
+        }));
+        match ready.await {
+            Ok(sending) => Ok(sending),
+            Err(_) => Err(task.await.ok().and_then(Result::err).unwrap_or(AdminError::Unavailable)),
+        }
     }
 
     /// Brings the time in the store up to now, with an empty entry. Otherwise that time is the time of the

@@ -21,6 +21,8 @@
 //!
 //! A long string that changes in place goes there as a [`Revision`], which keeps only the replaced bytes.
 //!
+//! A cut that will be walked again takes the old state of walked entries too.
+//!
 //! A cut whose side passes its bound is given up. A node sets no bound, and slows its writers instead.
 
 use std::collections::BTreeMap;
@@ -90,6 +92,8 @@ pub(crate) struct Cut {
     /// For each database, one past its last slot at the cut.
     ends: Vec<u32>,
     position: AtomicU32,
+    /// Whether another walk follows this one.
+    is_repeated: bool,
     budget: usize,
     side: Side,
     recencies: BTreeMap<Slot, u64>,
@@ -113,6 +117,7 @@ impl Cut {
             recency: globals.recency,
             ends: databases.iter().map(|keyspace| keyspace.slots.end()).collect(),
             position: AtomicU32::new(0),
+            is_repeated: false,
             budget,
             side: Side::default(),
             recencies: BTreeMap::new(),
@@ -198,7 +203,7 @@ impl Cut {
 
     fn needs_origin(&self, database: Database) -> bool {
         let end = self.ends.get(database.index()).copied().unwrap_or(0);
-        self.frozen(database).is_none() && end > 0 && self.position() < database.slot(Slot(0)).0 + end
+        self.frozen(database).is_none() && end > 0 && self.first_needed() < database.slot(Slot(0)).0 + end
     }
 
     /// Walks on in `keyspace`, which writers left for good.
@@ -209,6 +214,13 @@ impl Cut {
 
     fn frozen(&self, database: Database) -> Option<&Keyspace> {
         self.frozen[database.index()].as_deref()
+    }
+
+    /// Starts a walk at the first slot.
+    pub(crate) fn rewind(&mut self, is_repeated: bool) {
+        assert_eq!(self.first_needed(), 0, "the cut still has all of its entries");
+        self.position = AtomicU32::new(0);
+        self.is_repeated = is_repeated;
     }
 
     pub(crate) fn is_done(&self) -> bool {
@@ -229,7 +241,7 @@ impl Cut {
     }
 
     pub(crate) fn take_side(&mut self) -> Side {
-        self.recencies = self.recencies.split_off(&Slot(self.position()));
+        self.recencies = self.recencies.split_off(&Slot(self.first_needed()));
         std::mem::take(&mut self.side)
     }
 
@@ -269,9 +281,14 @@ impl Cut {
         self.position.load(Ordering::Relaxed)
     }
 
+    /// The first slot that this walk or a later one will visit.
+    fn first_needed(&self) -> u32 {
+        if self.is_repeated { 0 } else { self.position() }
+    }
+
     fn is_waiting_for(&self, database: Database, record: &Record<'_>) -> bool {
         self.needs_origin(database)
-            && database.slot(record.slot()).0 >= self.position()
+            && database.slot(record.slot()).0 >= self.first_needed()
             && self.is_unchanged(database, record)
     }
 
@@ -396,6 +413,12 @@ impl Side {
 }
 
 impl RecordRef<'_> {
+    /// The record without its key and its value.
+    pub(crate) fn head(self) -> RecordRef<'static> {
+        let RecordRef { slot, version, deadline, recency, .. } = self;
+        RecordRef { slot, key: &[], value: &[], version, deadline, recency }
+    }
+
     /// Shows a string with its value, and skips a collection.
     pub(in crate::store) fn visit_string(self, held: Option<Held>, visit: &mut dyn FnMut(RecordRef<'_>)) {
         match held.map(Held::into_value) {

@@ -6,3 +6,4 @@ mod fixtures;
 mod history;
 mod kill9;
 mod replay;
+mod small_disk;

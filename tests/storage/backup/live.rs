@@ -1,6 +1,5 @@
 //! Backups of a node that works.
 
-use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -11,6 +10,7 @@ use kvorum::store::{Effects, Store};
 use kvorum::wal::{Identity, Wal};
 
 use super::support::*;
+use crate::snapshot::support::noise;
 
 /// The log's group of keys.
 const GROUP: u16 = 0;
@@ -53,7 +53,24 @@ fn replayed(disk: &Faulty, upto: u64) -> Store {
 /// names: its state hash, and every entry, equal those of a second store that applied the log up to there.
 #[test]
 fn a_backup_under_load_is_the_state_at_its_log_index() {
-    let (disk, clock) = (Faulty::new(), clock());
+    assert_backups_under_load(Faulty::new());
+}
+
+/// Goal: the same holds for backups that stream from memory.
+#[test]
+fn a_backup_without_a_file_is_the_state_at_its_log_index() {
+    let disk = Faulty::new();
+    disk.inject(no_space_for_snapshots(0));
+    assert_backups_under_load(disk);
+}
+
+/// All writes of a snapshot fail after the first `skip`.
+fn no_space_for_snapshots(skip: u64) -> Fault {
+    Fault { operation: Operation::Write, name: "unfinished".to_owned(), skip, times: u64::MAX, errno: 28 }
+}
+
+fn assert_backups_under_load(disk: Faulty) {
+    let clock = clock();
     let backups = runtime().block_on(async {
         let node = open(&disk, &clock).await;
         for number in 0..300 {
@@ -165,39 +182,57 @@ fn a_snapshot_leaves_the_log() {
     });
 }
 
-/// Goal: a disk without room, or one that fails while the snapshot is written, fails the backup and nothing else: no file is
-/// left, writes go on, and the next one succeeds.
+/// Goal: a disk without space, or one that fills while the snapshot is written, still gives the backup, and keeps no file.
 #[test]
-fn a_backup_on_a_full_disk_fails_alone() {
+fn a_full_disk_gives_a_backup() {
     let (disk, clock) = (Faulty::new(), clock());
     runtime().block_on(async {
         let node = open(&disk, &clock).await;
         for number in 0..40 {
             write(&node, set(&format!("k{number}"), vec![number; 3_000])).await;
         }
-        let full = |skip| Fault {
-            operation: Operation::Write,
-            name: "unfinished".to_owned(),
-            skip,
-            times: 1,
-            errno: 28,
-        };
-        for skip in 0..3 {
-            disk.inject(full(skip));
-            let failed = node.backup().await;
-            assert!(matches!(failed, Err(AdminError::OutOfDisk)), "write {skip}: {failed:?}");
+        for skip in 0..4 {
+            if skip < 3 {
+                disk.inject(no_space_for_snapshots(skip))
+            } else {
+                disk.set_capacity(Some(1))
+            }
+            let backup = node.backup().await.unwrap_or_else(|error| panic!("write {skip}: {error}"));
+            let cluster = backup.taken().cluster;
+            assert_eq!(contents(&load(&bytes_of(backup), cluster).store).1.len(), 40, "write {skip}");
             disk.clear_faults();
             let names = disk.read_dir(&data_dir().join("snapshots")).expect("a folder");
             assert_eq!(names, Vec::<String>::new(), "write {skip}");
         }
-        disk.set_capacity(Some(1));
-        assert!(matches!(node.backup().await, Err(AdminError::OutOfDisk)));
         disk.set_capacity(None);
-        write(&node, set("k", "v")).await;
-        let backup = node.backup().await.expect("room again");
-        assert_eq!(backup.taken().keys, 41);
-        assert!(disk.exists(Path::new("/data/node.json")).expect("asked"));
         node.close().await.expect("a clean stop");
+    });
+}
+
+/// Goal: the stalled reader of a backup from memory delays no write and no stop, and a second backup does not wait for it.
+/// It gets the state at its start, or an error after the stop.
+#[test]
+fn a_stalled_reader_of_a_backup_without_a_file_stops_nothing() {
+    let (disk, clock) = (Faulty::new(), clock());
+    disk.inject(no_space_for_snapshots(0));
+    runtime().block_on(async {
+        let node = open(&disk, &clock).await;
+        let put_all = async |seed: u64| {
+            for number in 0..100 {
+                write(&node, set(&format!("k{number}"), noise(8_000, seed + number))).await;
+            }
+        };
+        put_all(0).await;
+        let first = node.backup().await.expect("a backup");
+        put_all(1_000).await;
+        assert!(matches!(node.backup().await, Err(AdminError::Busy)));
+        let cluster = first.taken().cluster;
+        let (_, entries) = contents(&load(&bytes_of(first), cluster).store);
+        assert!(entries.into_iter().map(|entry| entry.value).eq((0..100).map(|seed| noise(8_000, seed))));
+
+        let mut unread = node.backup().await.expect("a backup");
+        node.close().await.expect("a clean stop");
+        assert!(unread.next(usize::MAX).is_err());
     });
 }
 

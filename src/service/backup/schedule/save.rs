@@ -58,11 +58,15 @@ impl Backups {
         prefix.with(finish).await
     }
 
-    /// Below level 6 the store has no place for the record.
+    /// Below level 6 the store has no place for the record. On a full disk the record waits for a later look, so that
+    /// the backup is still taken.
     pub(super) async fn record_line(&self, record: BackupLine) -> io::Result<()> {
         if self.node.level().has(Feature::BackupLines) && self.node.registry().backup_line != Some(record) {
             let change = Operation::Registry(RegistryChange::BackupLine(Box::new(record)));
-            self.shards.change_here(change, Instant::now() + TIMEOUT).await.map_err(io::Error::other)?;
+            match self.shards.change_here(change, Instant::now() + TIMEOUT).await {
+                Ok(_) | Err(Error::OutOfDisk) => {}
+                Err(error) => return Err(io::Error::other(error)),
+            }
         }
         Ok(())
     }
