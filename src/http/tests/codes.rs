@@ -62,6 +62,7 @@ const ELSEWHERE_OF: &[(&str, Code, &str)] = &[
         "it takes a second shard below level 6; putEvictionRule makes the same check",
     ),
     ("getBackup", Code::OutOfDisk, "it takes a second shard whose version streams no backup from memory"),
+    ("clearKeys", Code::OutOfDisk, "it takes the whole share of flushes: tests/storage/raft/trouble.rs"),
     ("placeKeys", Code::OutOfDisk, "as addShard"),
     ("rebalance", Code::OutOfDisk, "as addShard"),
     ("removeShard", Code::OutOfDisk, "as addShard"),
@@ -372,16 +373,17 @@ impl Stage {
     }
 }
 
-/// Writes until the log takes no more.
+/// Writes and then deletes until the log takes neither.
 async fn fill(client: &TestClient<Router>, node: &Node) {
-    for n in 0..100_000 {
-        let put = client.put(format!("/v1/kv/fill{n}")).header("host", "localhost");
-        let response = put.body("v".repeat(900)).send().await;
-        if response.0.status() == 507 {
-            return;
+    let put = |n: u32| client.put(format!("/v1/kv/fill{n}")).body("v".repeat(900));
+    let delete = |_| client.delete("/v1/kv/x");
+    for request in [&put as &(dyn Fn(u32) -> _ + Sync), &delete] {
+        let mut count = 0;
+        while request(count).header("host", "localhost").send().await.0.status() != 507 {
+            count += 1;
+            assert!(count < 100_000, "the disk did not fill up: {:?}", node.status().wal);
         }
     }
-    panic!("the disk did not fill up: {:?}", node.status().wal);
 }
 
 async fn put(client: &TestClient<Router>, key: &str, value: &str) {

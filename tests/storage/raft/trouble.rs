@@ -146,7 +146,13 @@ async fn deletes_leave_space_for_expiry_and_a_flush() {
     assert_eq!(refused, WriteError::OutOfDisk);
     clock.advance(Duration::from_secs(20));
     eventually("the sweep", || node.store_status().expirations == 1).await;
-    node.write(Transaction::single(Command::Clear), soon()).await.expect("the flush commits");
+    let flush = async || node.write(Transaction::single(Command::Clear), soon()).await.map(drop);
+    assert_eq!(flush().await, Ok(()));
+    let mut flushes = 0;
+    while flush().await != Err(WriteError::OutOfDisk) {
+        flushes += 1;
+        assert!(flushes < 1_000, "flushes have no bound");
+    }
     disk.clear_faults();
     let deadline = soon();
     while set(&node, "again", Expiry::Never).await.is_err() {
