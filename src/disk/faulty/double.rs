@@ -55,7 +55,14 @@ impl Faulty {
 
     /// Limits the sum of all file lengths. Larger writes fail with "no space". `None` for no limit.
     pub fn set_capacity(&self, bytes: Option<u64>) {
-        self.state.lock().capacity_bytes = bytes;
+        let mut state = self.state.lock();
+        state.capacity_bytes = bytes;
+        state.stays_full = false;
+    }
+
+    /// Lets another program take all free space, and all that becomes free, until the next [`Faulty::set_capacity`].
+    pub fn keep_full(&self) {
+        self.state.lock().stays_full = true;
     }
 
     /// Makes each sync of a file take at least `sync_takes`.
@@ -188,7 +195,7 @@ impl Disk for Faulty {
     fn space(&self, _path: &Path) -> io::Result<Space> {
         let state = self.state.lock();
         let size_bytes = state.capacity_bytes.unwrap_or(1 << 40);
-        Ok(Space { size_bytes, free_bytes: size_bytes.saturating_sub(state.used_bytes()) })
+        Ok(Space { size_bytes, free_bytes: state.free_bytes(size_bytes) })
     }
 
     fn lock(&self, path: &Path) -> Result<Lock, LockError> {
@@ -376,6 +383,18 @@ mod tests {
         assert!((0..20).any(|seed| next.after_power_cut(seed).content(&path).unwrap() == [1; 512]));
         next.open(&path).unwrap().sync_data().unwrap();
         assert!((0..20).all(|seed| next.after_power_cut(seed).content(&path).unwrap() == [2; 512]));
+    }
+
+    #[test]
+    fn a_disk_that_is_kept_full_gives_no_freed_space_back() {
+        let (disk, file, path) = disk_with(&[1; 512]);
+        disk.keep_full();
+        file.write_at(0, &[2; 512]).unwrap();
+        file.set_len(0).unwrap();
+        assert!(crate::disk::is_full(&file.write_at(0, b"x").unwrap_err()));
+        assert_eq!(disk.after_power_cut(1).space(&path).unwrap().free_bytes, 0);
+        disk.set_capacity(None);
+        file.write_at(0, b"x").unwrap();
     }
 
     #[test]

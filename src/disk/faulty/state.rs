@@ -58,6 +58,8 @@ pub(super) struct State {
     pub(super) off: bool,
     pub(super) faults: Vec<Fault>,
     pub(super) capacity_bytes: Option<u64>,
+    /// No byte is free, whatever the capacity.
+    pub(super) stays_full: bool,
     pub(super) sync_takes: Duration,
 }
 
@@ -138,7 +140,11 @@ impl State {
         synced.iter().for_each(|change| set_names(&mut self.durable, &change.sets));
     }
 
-    pub(super) fn used_bytes(&self) -> u64 {
+    pub(super) fn free_bytes(&self, size_bytes: u64) -> u64 {
+        if self.stays_full { 0 } else { size_bytes.saturating_sub(self.used_bytes()) }
+    }
+
+    fn used_bytes(&self) -> u64 {
         self.live
             .values()
             .filter_map(|inode| self.files.get(*inode))
@@ -149,12 +155,11 @@ impl State {
     /// Fails if the disk has no room for a file of `length` bytes.
     pub(super) fn room_for(&self, inode: usize, length: u64) -> io::Result<()> {
         let have = self.files.get(inode).map_or(0, |file| file.live.len() as u64);
-        match self.capacity_bytes {
-            Some(capacity) if length > have && self.used_bytes() + (length - have) > capacity => {
-                Err(io::Error::from_raw_os_error(ENOSPC))
-            }
-            _ => Ok(()),
+        let is_limited = self.stays_full || self.capacity_bytes.is_some();
+        if is_limited && length > have && length - have > self.free_bytes(self.capacity_bytes.unwrap_or(0)) {
+            return Err(io::Error::from_raw_os_error(ENOSPC));
         }
+        Ok(())
     }
 
     /// The state after a power cut, drawn from `seed`. The module above has the rules.
@@ -176,6 +181,7 @@ impl State {
             durable: names,
             dirs,
             capacity_bytes: self.capacity_bytes,
+            stays_full: self.stays_full,
             ..State::default()
         }
     }
