@@ -26,6 +26,9 @@ TREE = CACHE / "tree"
 LOGS = CACHE / "logs"
 TEST_TIMEOUT_S = 600
 
+# The flags of `cargo replay`, whose target directory would be inside the copy.
+REPLAY_FLAGS = "--cfg=replay --cfg=tokio_unstable"
+
 
 def read_sources():
     return {path: path.read_text() for path in (ROOT / "src").rglob("*.rs")}
@@ -39,6 +42,16 @@ def build(bugs, tree, profile, **environment):
     messages = map(json.loads, subprocess.check_output(command, cwd=tree, env=os.environ | environment).splitlines())
     tests = [message for message in messages if message.get("executable") and message["profile"]["test"]]
     return {{"kvorum": "lib"}.get(name := test["target"]["name"], name): test["executable"] for test in tests}
+
+
+def build_planted(bugs):
+    """Returns the test binary of each bug. A bug with a seed gets the build in which that seed repeats exactly."""
+    binaries = {}
+    for has_seed, target, flags in ((False, "target", {}), (True, "replay", {"RUSTFLAGS": REPLAY_FLAGS})):
+        if some := {name: bug for name, bug in bugs.items() if ("seed" in bug) == has_seed}:
+            built = build(some, TREE, "dev", CARGO_TARGET_DIR=str(CACHE / target), CARGO_INCREMENTAL="1", **flags)
+            binaries |= {name: built[bug["binary"]] for name, bug in some.items()}
+    return binaries
 
 
 def copy_tree(bugs):
@@ -58,11 +71,13 @@ def copy_tree(bugs):
             shutil.copymode(original, copy)
 
 
-def test_passes(binary, test, bug_name=""):
+def test_passes(binary, test, seed, bug_name=""):
     command = ["timeout", "--kill-after=10", str(TEST_TIMEOUT_S), binary, "--exact", test]
     # A failure that proptest has saved would reach the runs of other bugs.
     environment = {"CI": "true", "CARGO_MANIFEST_DIR": str(TREE), "PROPTEST_DISABLE_FAILURE_PERSISTENCE": "1"}
     environment |= os.environ | {VARIABLE: bug_name, "TEST_SERIES": "all"}
+    if seed is not None:
+        environment["KVORUM_SIM_SEED"] = str(seed)
     log = LOGS / (bug_name or test)
     with log.open("w") as output:
         status = subprocess.call(command, cwd=TREE, env=environment, stdout=output, stderr=output)
@@ -109,7 +124,7 @@ def plant(bugs):
     passing = set()
 
     def is_caught(name, bug):
-        test = (binaries[bug["binary"]], bug["test"])
+        test = (binaries[name], bug["test"], bug.get("seed"))
         if test not in passing and not test_passes(*test):
             raise BugError("the test fails without the bug")
         passing.add(test)
@@ -121,7 +136,7 @@ def plant(bugs):
         fcntl.flock(lock, fcntl.LOCK_EX)
         # The build has all bugs, so that another selection needs no new one.
         copy_tree(read_bugs("*"))
-        binaries = build(bugs, TREE, "dev", CARGO_TARGET_DIR=str(CACHE / "target"), CARGO_INCREMENTAL="1")
+        binaries = build_planted(bugs)
         print(f"The output of the tests is in {LOGS}", flush=True)
         return try_each(bugs, is_caught, "caught")
 

@@ -57,6 +57,8 @@ pub(crate) struct Host {
     pub(crate) learner: bool,
     /// The timeouts of its next process.
     raft: Mutex<raft::Config>,
+    /// The snapshot policy of its next process.
+    snapshot: Mutex<SnapshotConfig>,
     /// The contents of the disk while no process runs.
     image: Mutex<Faulty>,
     life: Mutex<Option<Life>>,
@@ -102,6 +104,7 @@ impl Host {
             seeds: seeds.iter().map(|seed| address(*seed).to_string()).collect(),
             learner,
             raft: Mutex::default(),
+            snapshot: Mutex::new(SnapshotConfig { every_s: 1_000_000, ..SnapshotConfig::default() }),
             image: Mutex::new(Faulty::new()),
             life: Mutex::new(None),
             random: Mutex::new(random),
@@ -116,7 +119,7 @@ impl Host {
             wal: wal::Config { segment_bytes: 64 << 10, cache_bytes: 32 << 10, ..wal::Config::default() },
             raft: *self.raft.lock(),
             wal_keep_bytes: 0,
-            snapshot: SnapshotConfig { every_s: 1_000_000, ..SnapshotConfig::default() },
+            snapshot: *self.snapshot.lock(),
             peer: PeerConfig {
                 listen: (!self.seeds.is_empty()).then(|| address(self.number)),
                 seeds: self.seeds.clone(),
@@ -259,6 +262,11 @@ impl Host {
         *self.raft.lock() = raft::Config { heartbeat_ms, election_min_ms, election_max_ms: max_ms };
     }
 
+    /// Sets the bytes of log between two snapshots from its next start on.
+    pub(crate) fn set_snapshot_bytes(&self, bytes: u64) {
+        self.snapshot.lock().every_bytes = bytes;
+    }
+
     pub(crate) fn set_latency(&self, most_us: u64) {
         *self.latency_us.lock() = (most_us / 4, most_us);
     }
@@ -273,6 +281,13 @@ impl Host {
         if let Some(life) = self.life.lock().as_ref() {
             let space = life.disk.space(Path::new(DATA)).expect("the faulty disk knows");
             life.disk.faulty.set_capacity(Some(space.size_bytes - space.free_bytes));
+        }
+    }
+
+    /// As [`Host::fill_disk`], but the file also takes the space that the node frees.
+    pub(crate) fn keep_disk_full(&self) {
+        if let Some(life) = self.life.lock().as_ref() {
+            life.disk.faulty.keep_full();
         }
     }
 

@@ -37,6 +37,7 @@ mod host;
 mod leases;
 mod logins;
 mod logs;
+mod minority;
 mod net;
 mod overlap;
 mod pipe;
@@ -81,6 +82,9 @@ const SEEDS_WITH_ACCOUNTS: u64 = 6;
 
 /// The number of seeds with lists and hashes.
 const SEEDS_WITH_COLLECTIONS: u64 = 4;
+
+/// The number of seeds with bad disks on a minority. Each has all of these faults.
+const SEEDS_WITH_BAD_DISKS: u64 = 4;
 
 /// Runs seeds on all processors, and passes on each report.
 fn run_all(
@@ -182,4 +186,11 @@ fn collections_keep_their_elements() {
 fn a_sole_node_keeps_every_invariant() {
     let total = run_seeds("a_sole_node", SEEDS_WITH_COLLECTIONS, Workload::Sole);
     assert!(total.pops > 0, "no element was popped");
+}
+
+/// Goal: full, slow or hung disks on a minority neither stop the writes nor lengthen the logs of the others, and
+/// their members catch up afterwards.
+#[test]
+fn a_minority_of_bad_disks_stops_no_write() {
+    run_seeds("a_minority", SEEDS_WITH_BAD_DISKS, Workload::Minority);
 }

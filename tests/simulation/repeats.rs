@@ -53,3 +53,9 @@ fn a_seed_with_collections_has_one_history() {
 fn a_seed_with_accounts_has_one_history() {
     check_repeats(4, Workload::Accounts);
 }
+
+/// Goal: also with full and hung disks, where nodes purge their logs and send snapshots.
+#[test]
+fn a_seed_with_bad_disks_has_one_history() {
+    check_repeats(2, Workload::Minority);
+}

@@ -17,6 +17,7 @@ use crate::history::{Ask, History, Told, Wrong};
 use crate::host::{Host, World};
 use crate::logins::Visitor;
 use crate::logs::Logs;
+use crate::minority::{self, Minority};
 use crate::net::{Net, SHORT, WHOLE};
 use crate::quiet::{Release, Threads, spawn_blocking};
 use crate::random::Random;
@@ -85,6 +86,8 @@ pub(crate) enum Workload {
     Collections,
     /// As `Collections`, on one node without a peer port.
     Sole,
+    /// As `Strings`, beside a steady writer. The only faults are those of [`Minority`].
+    Minority,
 }
 
 impl Workload {
@@ -165,6 +168,7 @@ impl Simulation {
         });
         let hosts: Vec<Arc<Host>> = match workload {
             Workload::Sole => vec![Host::new(0, &[], false, &world, random.fork(0))],
+            Workload::Minority => minority::voters(&world, &mut random),
             _ => hosts.collect(),
         };
         let apart_ms = if random.percent(50) { 7_200_000 } else { 200 };
@@ -180,7 +184,10 @@ impl Simulation {
         let history = self.world.history.clone();
         let mut pops = 0;
         if self.form().await {
-            self.work().await;
+            match self.workload {
+                Workload::Minority => self.work_beside_bad_disks().await,
+                _ => self.work().await,
+            }
             if self.recover().await {
                 if self.workload.has_collections() {
                     self.worker(WORKERS).drain().await;
@@ -215,7 +222,8 @@ impl Simulation {
 
     /// The founders start, in any order.
     async fn form(&mut self) -> bool {
-        for host in self.hosts.iter().take(FOUNDERS) {
+        let founders = self.hosts[0].seeds.len().max(1);
+        for host in self.hosts.iter().take(founders) {
             let (host, after) = (Arc::clone(host), self.random.millis(0, 500));
             tokio::spawn(async move {
                 sleep(after).await;
@@ -223,7 +231,7 @@ impl Simulation {
             });
         }
         let hosts = Arc::clone(&self.hosts);
-        self.eventually("forms", move || hosts.iter().take(FOUNDERS).all(|host| host.is_ready())).await
+        self.eventually("forms", move || hosts.iter().take(founders).all(|host| host.is_ready())).await
     }
 
     /// Waits until a condition holds. If it does not, the invariant with this name is violated.
@@ -257,7 +265,7 @@ impl Simulation {
         let history = self.world.history.clone();
         self.watch(stop.clone());
         let visitor = match self.workload {
-            Workload::Strings | Workload::Collections | Workload::Sole => None,
+            Workload::Strings | Workload::Collections | Workload::Sole | Workload::Minority => None,
             Workload::Accounts => {
                 let random = self.random.fork(8);
                 let visitor = Visitor::first(Arc::clone(&self.hosts), history.clone(), random).await;
@@ -302,6 +310,24 @@ impl Simulation {
         }
         self.world.net.heal();
         self.world.history.note("left in peace".to_owned());
+    }
+
+    /// Clients work at all hosts while the disks of a minority fail.
+    async fn work_beside_bad_disks(&mut self) {
+        let stop = CancellationToken::new();
+        self.watch(stop.clone());
+        let history = self.world.history.clone();
+        let client = |number: usize| {
+            let random = self.random.fork(number as u64);
+            Client::new(number, Arc::clone(&self.hosts), history.clone(), random).run(stop.clone())
+        };
+        let clients: Vec<_> = (0..CLIENTS).map(client).map(tokio::spawn).collect();
+        sleep(FAULTLESS_TIME).await;
+        Minority { random: self.random.fork(7), hosts: Arc::clone(&self.hosts), history }.run().await;
+        stop.cancel();
+        for client in clients {
+            client.await.expect("a client does not fail");
+        }
     }
 
     /// One client writes, and another reads on a leader that applies slowly, and on its followers. There is
