@@ -176,9 +176,7 @@ impl PeerNetwork {
             }
         });
         let answers = self.without_receipts(handle.link().append(&handle.envelope, appends).await?, &peer);
-        let answered = Arc::clone(&progress);
-        let failing = Arc::clone(backoff);
-        let of_snapshots = self.snapshot_backoff();
+        let note_result = self.result_recorder(Arc::clone(&progress), Arc::clone(backoff));
         let sender = Arc::clone(&peer);
         let results = answers.map(move |answer| {
             window.answered();
@@ -192,22 +190,34 @@ impl PeerNetwork {
                 }
                 Ok(result)
             });
-            let stored_index = if let Ok(Ok(Some(stored))) = &result { Some(stored.index) } else { None };
-            let has_advanced = answered.answered(stored_index);
-            match &result {
-                Ok(_) if answered.is_first() => {
-                    failing.succeeded();
+            note_result(&result);
+            result.map_err(failed)
+        });
+        Ok(self.after_holders(self.until_given_up(results.boxed(), progress, backoff), sender))
+    }
+
+    /// Returns a function that records each result of a stream in its progress and in the back-offs.
+    fn result_recorder(
+        &self,
+        progress: Arc<Progress>,
+        backoff: Arc<PeerBackoff>,
+    ) -> impl Fn(&Result<AppendResult<TypeConfig>, CallError>) + Send + use<> {
+        let of_snapshots = self.snapshot_backoff();
+        move |result| {
+            let stored_index = if let Ok(Ok(Some(stored))) = result { Some(stored.index) } else { None };
+            let has_advanced = progress.answered(stored_index);
+            match result {
+                Ok(_) if progress.is_first() => {
+                    backoff.succeeded();
                     // It no longer needs a snapshot that it has refused.
                     if has_advanced {
                         of_snapshots.succeeded();
                     }
                 }
                 Ok(_) => {}
-                Err(error) => failing.failed(error),
+                Err(error) => backoff.failed(error),
             }
-            result.map_err(failed)
-        });
-        Ok(self.after_holders(self.until_given_up(results.boxed(), progress, backoff), sender))
+        }
     }
 
     /// Ends the results with an error if the member closes the stream early, or holds up a purge. Without the error, openraft
