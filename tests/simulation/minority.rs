@@ -117,12 +117,6 @@ impl Minority {
         while victims.len() < self.hosts.len() / 2 {
             victims.push(healthy.remove(self.random.index(healthy.len())));
         }
-        // A leader keeps its role while its disk hangs, and writes stop once its log is out of room.
-        if let (Fault::Hung, Some(leader)) =
-            (fault, victims.iter_mut().find(|host| status(host).role == "leader"))
-        {
-            std::mem::swap(leader, &mut healthy[0]);
-        }
         let has_leader = healthy.iter().any(|host| status(host).role == "leader");
         let max_pause = if has_leader { MAX_PAUSE } else { MAX_LEADER_PAUSE };
         // The first healthy host gets the writes.

@@ -7,6 +7,8 @@
 //! come late. After a long time it transfers leadership to a voter whose disk is known to be fast. The bounds
 //! for slow and fast are apart, so that two similar disks do not take turns. If all disks are slow, nothing
 //! changes. The time counts anew in each term, so leadership moves for this reason at most once in that time.
+//!
+//! **A hung disk of the leader** stops all writes, so that leader hands over as soon as the others have committed without it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -95,6 +97,16 @@ impl VoterDisks {
 }
 
 impl Members {
+    /// Transfers leadership if this node's disk hangs while those of a quorum work.
+    pub(crate) async fn transfer_from_hung_disk(&self) {
+        if self.config.hand_over_after.is_some() && self.sync_latency.is_outrun(self.hard_state.committed()) {
+            tracing::warn!("the disk of this leader hangs: it transfers leadership");
+            if let Err(error) = self.transfer_leader(None, Instant::now()).await {
+                tracing::info!(%error, "no voter has confirmed that it leads in place of this one");
+            }
+        }
+    }
+
     /// Transfers leadership if this node's disk has been slow for long and another voter has a fast one.
     pub(crate) async fn transfer_from_slow_disk(&self) {
         let Some(after) = self.config.hand_over_after.filter(|after| self.sync_latency.is_slow_for(*after))

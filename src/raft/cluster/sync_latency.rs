@@ -49,6 +49,8 @@ struct Last {
     waiting: Option<u64>,
     /// How long that entry has been the oldest.
     waited: Duration,
+    /// That entry, if it was committed and the disk hung at the last check.
+    outrun: Option<u64>,
     /// The term in which this node leads with a slow disk, and since when it is slow.
     slow: Option<(u64, Instant)>,
 }
@@ -86,6 +88,14 @@ impl SyncLatency {
 
     pub(crate) fn is_hung(&self) -> bool {
         self.0.lock().waited >= HANG_TIME
+    }
+
+    /// Whether the disk hangs on an entry that the others have committed without it. Call this once a second. It takes two
+    /// calls, because disks that stall together do not recover in the same instant.
+    pub(super) fn is_outrun(&self, committed: u64) -> bool {
+        let mut last = self.0.lock();
+        let outrun = last.waiting.filter(|index| last.waited >= HANG_TIME && *index <= committed);
+        std::mem::replace(&mut last.outrun, outrun) == outrun && outrun.is_some()
     }
 
     /// The usual time of a sync in microseconds, or the wait so far if the disk hangs.

@@ -112,6 +112,7 @@ impl Group {
             self.members.maintain().await;
             self.members.sync_latency.note(&self.host.wal.stats().fsync_us, self.batcher.term());
             if self.batcher.term().is_some() {
+                self.members.transfer_from_hung_disk().await;
                 self.members.transfer_from_slow_disk().await;
                 self.members.compare_states().await;
                 self.members.auto_raise().await;
