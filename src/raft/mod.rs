@@ -54,8 +54,8 @@ pub use cluster::{Cluster, MemberStatus};
 pub(crate) use cluster::{Latencies, Latency};
 pub use config::{Config, PeerConfig, SnapshotConfig, TlsFiles};
 pub(crate) use datadir::{
-    Created, LastState, Moment, Past, PastError, Rebuilt, Seed, StoppedNode, check_identity,
-    find_backup, is_first_start, original_cluster, recover_shard, restore_shard,
+    Created, LastState, Moment, Past, PastError, Rebuilt, Seed, StoppedNode, check_identity, find_backup,
+    is_first_start, original_cluster, recover_shard, restore_shard,
 };
 pub use datadir::{Restored, check_files, recover, replay_log, restore};
 pub use error::{AdminError, ClusterError, Failure, ReadError, WriteError};

@@ -53,7 +53,7 @@ fn a_recovery_without_space_leaves_the_old_node() {
     let runtime = runtime();
     let whole = runtime.block_on(stopped());
     let (old, files) = (runtime.block_on(start(&whole, "before")), old_files(&whole));
-    for fault in faults(&whole, |disk| drop(recover_on(disk).expect("recovered"))) {
+    for fault in faults(&whole, |disk| _ = recover_on(disk).expect("recovered")) {
         let (disk, case) = (whole.after_kill(), format!("{fault:?}"));
         disk.inject(fault.clone());
         let recovered = recover_on(&disk);
@@ -144,7 +144,7 @@ fn a_restore_without_space_leaves_an_empty_directory() {
     let runtime = runtime();
     let whole = disk_with(&runtime.block_on(backup()).0);
     let restore = |disk: &Faulty| restore_on(disk, &clock(), Lifetimes::Deadline);
-    for fault in faults(&whole, |disk| drop(restore(disk).expect("restored"))) {
+    for fault in faults(&whole, |disk| _ = restore(disk).expect("restored")) {
         let (disk, case) = (whole.after_kill(), format!("{fault:?}"));
         disk.inject(fault.clone());
         let restored = restore(&disk);
