@@ -56,6 +56,12 @@ impl Snapshots {
                 tracing::warn!(%error, "the node cannot use the space that it reserved for a full disk")
             }
         }
-        if self.older_bytes() > 0 { self.drop_before(u64::MAX) } else { Err(error) }
+        if self.older_bytes() == 0 {
+            return Err(error);
+        }
+        tracing::warn!(
+            "the disk has no space for a snapshot, so this node removes the older ones, which undo reads"
+        );
+        self.drop_before(u64::MAX)
     }
 }
