@@ -160,12 +160,15 @@ fn a_lost_member_is_no_silent_success() {
     workers[..2].iter_mut().for_each(|worker| assert_eq!(worker.rest(), b""));
 }
 
-/// Repeats `attempt` until one ends before `timeout`. None does if each waits for that timeout.
+/// Repeats `attempt` until five in a row end before `timeout`. A single one may also end because its connection is given up.
 fn ends_before(timeout: Duration, mut attempt: impl FnMut()) {
-    eventually("an attempt ends before the timeout", || {
-        let begun = Instant::now();
-        attempt();
-        (begun.elapsed() < timeout).then_some(())
+    eventually("attempts end before the timeout", || {
+        let is_prompt = |_| {
+            let begun = Instant::now();
+            attempt();
+            begun.elapsed() < timeout
+        };
+        (0..5).all(is_prompt).then_some(())
     });
 }
 
@@ -192,7 +195,7 @@ fn an_absent_member_is_not_awaited() {
     nodes[2].signal(Signal::STOP);
     for node in &mut nodes[..2] {
         let mut admin = Link::to_node(node);
-        ends_before(Duration::from_secs(2), || assert!(admin.call("CLIENT LIST").contains(&remark)));
+        ends_before(Duration::from_secs(1), || assert!(admin.call("CLIENT LIST").contains(&remark)));
     }
 }
 
