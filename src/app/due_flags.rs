@@ -51,11 +51,5 @@ pub(super) fn record<'a>(flags: impl Iterator<Item = &'a Assignment>) -> Record 
 /// aside. Blocks.
 pub(super) fn last_record(setup: &Setup) -> Record {
     let notes = Notes::new(Arc::new(Real), &setup.config.data_dir);
-    // After a rollback, the jobs of the older chart have changed the settings, so the record says nothing about the cluster.
-    if setup.extras.settings_file.is_some() && notes.were_passed_over() {
-        // The first look at the files writes the record again.
-        _ = notes.save_applied(Applied::Flags, Record::new());
-        return Record::new();
-    }
     notes.applied(Applied::Flags).unwrap_or_default()
 }

@@ -87,7 +87,6 @@ impl Flags {
     fn log_skipped(&mut self, kv: &Kv) {
         for (setting, flag) in self.skipped.drain(..).filter(|(setting, _)| !setting.is_in_registry()) {
             let value = kv.settings.value(setting);
-            let flag = kv.settings.fit(setting, flag);
             if value != flag {
                 tracing::warn!(
                     setting = setting.redis_names.first().copied().unwrap_or(setting.label()),

@@ -16,7 +16,6 @@ use crate::clock::SystemClock;
 use crate::config::{RedisServer, place_sizing};
 use crate::directory::FIRST_NODE;
 use crate::disk::Real;
-use crate::model::Level;
 use crate::raft::{self, Motive, Node, OpenError, Options, Restore};
 use crate::redis_files::{Folder, Role, Start};
 
@@ -118,8 +117,7 @@ fn start(setup @ Setup { config, extras, .. }: &Setup, server: &RedisServer) -> 
         has_login: server.needs_login() || config.service.accounts.required,
         // A restore from the cluster's own backups is permanent and guards against a lost volume, so the files take precedence.
         has_backup: config.restore_from.as_ref().is_some_and(|restore| restore.motive == Motive::Request),
-        // A lower level lacks some of the commands that load the files.
-        level: config.max_level.max(Level::CEILING),
+        level: config.max_level,
         registry: extras.raft.registry.clone(),
         is_cluster_mode: config.resp.cluster_mode,
         due_limits: due_limits(setup, &server.assignments),

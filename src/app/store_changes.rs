@@ -114,7 +114,6 @@ async fn change_rules(kv: &Kv, old: &EvictionRules, new: &EvictionRules) -> Resu
 fn log_differences(kv: &Kv, unchanged: Vec<Assignment>) {
     for (setting, configured) in unchanged.into_iter().filter(|(setting, _)| !setting.is_in_registry()) {
         let value = kv.settings.value(setting);
-        let configured = kv.settings.fit(setting, configured);
         if value != configured {
             tracing::warn!(
                 setting = setting.label(),

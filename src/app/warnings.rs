@@ -5,7 +5,6 @@ use std::path::Path;
 use super::setup::Setup;
 use crate::config::{RedisServer, sized_values};
 use crate::disk::{Disk, Real};
-use crate::model::{Level, Policy};
 use crate::raft::Node;
 use crate::service::Kv;
 use crate::sizing::{MIN_CONTAINER_BYTES, Sizing};
@@ -139,11 +138,6 @@ fn report_limits(Setup { extras, .. }: &Setup, node: &Node) {
             limit_bytes = limit,
             "memory is limited by a control group, and store.max_bytes is not set"
         );
-    } else if !node.readings().is_cache()
-        && node.readings().eviction_policy() != Policy::NoEviction
-        && store.max_bytes > most / 2
-    {
-        tracing::warn!("a full container rejects writes: {}", Level::CEILING.requirement("evicting instead"));
     }
     if store.max_bytes > most && !node.readings().is_cache() {
         tracing::warn!(

@@ -23,7 +23,7 @@ const MAX_BYTES: usize = 1_024;
 const NOBODYS: &str =
     "$argon2id$v=19$m=19456,t=2,p=1$9Ux0m5JPaIPPWpHgUyDGkg$uFb5pBbhV2dxcmZ6e6WHrpDWqWGqPc0P9Z0iFYnBBkI";
 
-/// Precedes the Argon2 hash of a password's SHA-256, which is all that Redis knows of a password. Needs feature level 6.
+/// Precedes the Argon2 hash of a password's SHA-256, which is all that Redis knows of a password.
 const OF_DIGEST: &str = "$sha256";
 
 /// Precedes bare SHA-256 digests, which are never stored.

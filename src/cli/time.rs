@@ -11,27 +11,18 @@ pub(crate) struct TimeToLive {
     /// Time to live, as in 500ms, 60s, 5m, 12h or 7d
     #[arg(long = "ttl", value_name = "TIME", value_parser = ttl)]
     time: Option<Ttl>,
-    /// Time to live in milliseconds
-    #[arg(long, value_name = "MS", value_parser = ttl_ms, conflicts_with = "time", hide = true)]
-    ttl_ms: Option<Ttl>,
 }
 
 impl TimeToLive {
     /// In milliseconds, if there is one.
     pub(crate) fn millis(self) -> Option<u64> {
-        self.time.or(self.ttl_ms).map(Ttl::millis)
+        self.time.map(Ttl::millis)
     }
 }
 
 /// Reads a time to live with its unit.
 pub(crate) fn ttl(text: &str) -> Result<Ttl, String> {
     Ttl::from_millis(millis(text)?).map_err(|error| error.to_string())
-}
-
-/// Reads a time to live in milliseconds.
-pub(crate) fn ttl_ms(text: &str) -> Result<Ttl, String> {
-    let millis = text.parse().map_err(|_| "expected a whole number of milliseconds".to_owned())?;
-    Ttl::from_millis(millis).map_err(|error| error.to_string())
 }
 
 /// Parses a duration with its unit, such as `30s` or `1h30m`, into milliseconds.
@@ -108,7 +99,6 @@ mod tests {
         {
             assert!(ttl(text).is_err(), "{text:?}");
         }
-        assert!(ttl_ms("60000").is_ok() && ttl_ms("60s").is_err() && ttl_ms("0").is_err());
     }
 
     /// Goal: people see a short number with its unit, never rounded up to a time that is not left.

@@ -8,23 +8,18 @@ use super::leader::Leader;
 use super::notify;
 use super::protocol::{Failure, Output};
 use super::spec::Plan;
-use crate::model::code::Code;
-use crate::model::{Feature, Mutation};
+use crate::model::{Key, Mutation};
 use crate::store::View;
 
-/// Checks the feature level, and the rights to the declared keys. Returns whether one of them is empty or overlong.
-pub(super) fn admit(call @ Call { spec, request }: &Call<'_>, view: &mut View<'_>) -> Result<bool, Failure> {
-    if spec.level > view.level() {
-        let requirement = spec.level.requirement(&format!("the '{}' command", spec.name));
-        return Err(Failure::with_code(Code::Conflict, format!("ERR {requirement}")));
-    }
+/// Checks the rights to the declared keys. Returns whether one of them is empty or overlong.
+pub(super) fn admit(call @ Call { request, .. }: &Call<'_>, view: &mut View<'_>) -> Result<bool, Failure> {
     check_restrictions(view.rights(), call)?;
     let mut has_invalid_key = false;
     // The view checks each access too, but a command may need a right that it happens not to use.
     for (access, key) in call.accesses() {
         view.authorize(access, key)?;
         view.locate(request.database, key)?;
-        has_invalid_key |= !view.level().allows_key(key);
+        has_invalid_key |= !Key::is_valid(key);
     }
     Ok(has_invalid_key)
 }
@@ -38,9 +33,9 @@ pub(super) fn dispatch(
 ) -> Result<(), Failure> {
     let has_invalid_key = admit(call, view)?;
     let mutations = view.mutations().len();
-    let lenient = if has_invalid_key { call.with_invalid_keys(view.level()) } else { None };
+    let lenient = if has_invalid_key { call.with_invalid_keys() } else { None };
     if has_invalid_key && lenient.is_none() {
-        call.check_key_lengths(view.level())?;
+        call.check_key_lengths()?;
     }
     let result = run(lenient.as_ref().unwrap_or(call), view, leader, output);
     view.end_command();
@@ -48,7 +43,7 @@ pub(super) fn dispatch(
     if lenient.is_some() {
         // No node could decode the entry if a row were wrong. The error rolls the unit back.
         let mut written = view.mutations()[mutations..].iter().flat_map(Mutation::keys);
-        if written.any(|key| !view.level().allows_key(key.as_bytes())) {
+        if written.any(|key| !Key::is_valid(key.as_bytes())) {
             return Err(Failure::INTERNAL);
         }
     }
@@ -71,9 +66,7 @@ pub(super) fn dispatch_in_script(
         // A write is neither a hit nor a miss.
         view.lookups = lookups;
     }
-    if view.level().has(Feature::ScriptStats) {
-        leader.called.add(call.spec.name, result.is_err(), begun.elapsed());
-    }
+    leader.called.add(call.spec.name, result.is_err(), begun.elapsed());
     result
 }
 
@@ -84,7 +77,7 @@ fn run(
     output: &mut Output,
 ) -> Result<(), Failure> {
     if let Some(planner) = spec.planner {
-        let mut plan = Plan::new(view.max_value_bytes(), view.level());
+        let mut plan = Plan::new(view.max_value_bytes());
         if let Some(shape) = planner(request, &mut plan)? {
             shape.render(&mut plan.run(view)?, output);
             return Ok(());

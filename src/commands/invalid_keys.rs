@@ -5,8 +5,8 @@
 use super::batch::Call;
 use super::protocol::Request;
 use super::spec::{Keys, Spec};
-use crate::model::limits::MAX_KEY_BYTES;
-use crate::model::{KeyError, Level};
+use crate::model::limits::MAX_LONG_KEY_BYTES;
+use crate::model::{Key, KeyError};
 
 /// Their rows say `update`, but they create no key.
 const NEVER_CREATE: [&str; 14] = [
@@ -29,22 +29,18 @@ const NEVER_CREATE: [&str; 14] = [
 impl<'a> Call<'a> {
     /// The same call for a view, if it has invalid keys and can create none of them.
     #[cold]
-    pub(crate) fn with_invalid_keys(&self, level: Level) -> Option<Call<'a>> {
+    pub(crate) fn with_invalid_keys(&self) -> Option<Call<'a>> {
         let Call { spec, request } = *self;
-        let has_invalid =
-            |keys: &&Keys| keys.positions(&request).any(|at| !level.allows_key(request.word(at)));
+        let has_invalid = |keys: &&Keys| keys.positions(&request).any(|at| !Key::is_valid(request.word(at)));
         let mut invalid = spec.declared_keys().filter(has_invalid).peekable();
         let is_harmless = invalid.peek().is_some() && invalid.all(|keys| never_creates(spec, keys));
         is_harmless.then_some(Call { spec, request: Request { takes_invalid_keys: true, ..request } })
     }
 
-    /// Rejects a key that is too long for `level`. [`Request::key`] knows only the limit of the latest level.
-    pub(crate) fn check_key_lengths(&self, level: Level) -> Result<(), KeyError> {
-        if self.request.buffer_bytes() <= MAX_KEY_BYTES {
-            return Ok(());
-        }
+    /// Rejects an overlong key before the command runs, whichever of its keys it would look at.
+    pub(crate) fn check_key_lengths(&self) -> Result<(), KeyError> {
         let longest = self.accesses().map(|(_, key)| key.len()).max().unwrap_or(0);
-        if longest > level.max_key_bytes() { Err(KeyError::TooLarge(longest)) } else { Ok(()) }
+        if longest > MAX_LONG_KEY_BYTES { Err(KeyError::TooLarge(longest)) } else { Ok(()) }
     }
 }
 

@@ -10,6 +10,7 @@ use super::leader::{Leader, ScriptConfig};
 use super::lua;
 use super::protocol::{Failure, Output, Protocol, Requests, error_code};
 use super::table::find;
+use crate::model::limits::MAX_LONG_VALUE_BYTES;
 use crate::model::{
     Command, Condition, Database, Eviction, Expiry, Key, Level, Mutation, Operation, Principal,
     RegistryChange, Round, Settings, SettingsChange, Slot, Timestamp, Transaction,
@@ -52,7 +53,7 @@ impl Offline {
         let settings = Settings {
             max_bytes: 0,
             max_keys: 0,
-            max_value_bytes: level.max_value_bytes(),
+            max_value_bytes: MAX_LONG_VALUE_BYTES,
             ..Settings::default()
         };
         store.open_entry(NOW, &[], &mut effects);
@@ -63,7 +64,8 @@ impl Offline {
     }
 
     /// Removes the keys and the libraries of a store, and lifts its limits until [`Offline::into_store`]. All else stays, and
-    /// so does its time. The flags that are `due` come too late to keep an old limit from evicting, so they act then too.
+    /// so does its time. Commands need the floor, so older data is raised to it.
+    /// The flags that are `due` come too late to keep an old limit from evicting, so they act then too.
     pub(crate) fn emptied(store: Store, due: SettingsChange) -> Result<Offline, String> {
         let limits = |max_bytes, max_keys, max_value_bytes| SettingsChange {
             max_bytes: Some(max_bytes),
@@ -77,7 +79,8 @@ impl Offline {
             ..limits(due.max_bytes.unwrap_or(max_bytes), max_keys, max_value_bytes)
         };
         let mut offline = Offline { store, effects: Effects::default(), limits: Some(earlier) };
-        offline.configure(limits(0, 0, offline.store.level().max_value_bytes()));
+        offline.transact(Command::Raise(Level::FLOOR));
+        offline.transact(Command::Configure(limits(0, 0, MAX_LONG_VALUE_BYTES)));
         offline.run_as_leader(&[b"FLUSHALL".to_vec()])?;
         offline.run_as_leader(&[b"FUNCTION".to_vec(), b"FLUSH".to_vec()])?;
         // The effects hold the memory of the old keys.
@@ -89,9 +92,8 @@ impl Offline {
         self.limits.is_none()
     }
 
-    fn configure(&mut self, change: SettingsChange) {
-        let transaction =
-            Transaction { principal: Principal::Node, ..Transaction::single(Command::Configure(change)) };
+    fn transact(&mut self, command: Command) {
+        let transaction = Transaction { principal: Principal::Node, ..Transaction::single(command) };
         self.store.transact(&transaction, &[], &mut self.effects);
     }
 
@@ -133,10 +135,8 @@ impl Offline {
         Ok(())
     }
 
-    /// Applies those of the changes that its level has.
     pub(crate) fn register(&mut self, changes: &[RegistryChange]) {
-        let level = self.store.level();
-        for change in changes.iter().filter(|change| change.seed_level() <= level) {
+        for change in changes {
             let command = Operation::Registry(change.clone()).into();
             self.store.transact(&Transaction::single(command), &[], &mut self.effects);
         }
@@ -145,7 +145,7 @@ impl Offline {
     pub(crate) fn into_store(mut self, present: Timestamp) -> Store {
         self.store.open_entry(present, &[], &mut self.effects);
         if let Some(limits) = self.limits.take() {
-            self.configure(limits);
+            self.transact(Command::Configure(limits));
         }
         self.store
     }
@@ -188,15 +188,18 @@ impl Offline {
         Ok(mutations)
     }
 
-    /// Checks that the feature level has the size of a string, or of all elements.
-    pub(crate) fn check_size(&self, entry: &Entry) -> Result<(), String> {
-        let level = self.store.level();
-        let is_long = |bytes: &[u8]| bytes.len() as u64 > level.max_value_bytes();
-        let has_long = entry.size() as u64 > level.max_value_bytes()
+    /// Checks the size of a string, or of all elements.
+    pub(crate) fn check_size(entry: &Entry) -> Result<(), String> {
+        let is_long = |bytes: &[u8]| bytes.len() as u64 > MAX_LONG_VALUE_BYTES;
+        let has_long = entry.size() as u64 > MAX_LONG_VALUE_BYTES
             && entry
                 .collection()
                 .is_none_or(|all| all.iter().any(|(name, value)| is_long(name) || is_long(value)));
-        if has_long { Err(Level::LONG_VALUES.requirement("a value above 16 MiB")) } else { Ok(()) }
+        if has_long {
+            Err(format!("a value exceeds the maximum of {MAX_LONG_VALUE_BYTES} bytes"))
+        } else {
+            Ok(())
+        }
     }
 
     pub(crate) fn insert(&mut self, key: &Key, entry: Entry) {
@@ -216,8 +219,7 @@ impl Offline {
             let (database, keys) = counts.front_mut()?;
             *keys -= 1;
             let record = slots.find_map(|slot| self.store.entry(database.slot(Slot(slot))))?;
-            let key =
-                Key::parse(record.key.to_vec()).expect("the store has valid keys").in_database(*database);
+            let key = Key::new(record.key.to_vec()).expect("the store has valid keys").in_database(*database);
             let entry = self.store.fetch(&key).expect("the key has a slot").entry;
             let delete = Command::Delete { key: key.clone(), condition: Condition::Always };
             self.store.transact(&Transaction::single(delete), &[], &mut self.effects);

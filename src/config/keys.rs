@@ -289,7 +289,7 @@ const AFTER_STORE: &[Key] = &[
     key(
         "cluster.max_level",
         "0",
-        "Maximum feature level that this node supports; 0 for the highest of this version",
+        "Maximum feature level that this node supports, at least 9; 0 for the highest of this version",
     ),
     key(
         "cluster.level_auto_raise_after_s",

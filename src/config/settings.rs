@@ -417,6 +417,13 @@ fn max_level_of(level: u64) -> Result<Level, Invalid> {
     let known = u16::try_from(level).ok().map(Level).filter(|level| *level <= Level::LATEST);
     match known {
         Some(Level(0)) => Ok(Level::LATEST),
+        Some(level) if level < Level::FLOOR => Err(invalid(
+            "cluster.max_level",
+            format!(
+                "this version needs feature level {} or higher: remove the setting on all members",
+                Level::FLOOR
+            ),
+        )),
         Some(level) => Ok(level),
         None => Err(invalid(
             "cluster.max_level",

@@ -292,7 +292,7 @@ impl Directory {
     pub(crate) fn given_promise(&self) -> Result<Option<GivenPromise>, OpenError> {
         let join = self.join_file()?;
         let Some(GivenFile { cluster, creator, seeds }) = join.given else { return Ok(None) };
-        let level = join.level.map_or(Level::FIRST, Level);
+        let level = join.level.map_or(Level::FLOOR, Level);
         Ok(Some(GivenPromise { cluster: self.id(JOIN, &cluster)?, creator, seeds, level }))
     }
 
@@ -311,7 +311,7 @@ impl Directory {
     /// The first level of the cluster that this node helped to create.
     pub(crate) fn first_level(&self) -> Result<Level, OpenError> {
         let level = self.read::<JoinFile>(JOIN)?.and_then(|join| join.level);
-        Ok(level.map_or(Level::FIRST, Level))
+        Ok(level.map_or(Level::FLOOR, Level).max(Level::FLOOR))
     }
 
     /// The first members of the cluster, if this node has created one.

@@ -66,7 +66,7 @@ impl Files {
 impl Directory {
     /// Lists the files of a node whose log is closed.
     pub(crate) fn note_stop(&self, is_alone: bool) -> Result<(), OpenError> {
-        // An outdated note would suggest that version 0.5 has run since.
+        // No outdated list may stay if this stop writes none.
         self.forget_stop()?;
         let segments = self.segment_names()?;
         let (Some(end), Some(first), Some(last)) = (self.log_end(), segments.first(), segments.last()) else {
@@ -91,13 +91,6 @@ impl Directory {
         let path = self.root().join(STOPPED);
         let removed = self.disk().remove(&path).and_then(|()| self.disk().sync_dir(self.root()));
         removed.map_err(|error| OpenError::io(path, error))
-    }
-
-    /// Whether the last clean stop was that of a version which keeps no list, after an earlier one that has left its list.
-    pub(super) fn has_outdated_stop(&self) -> bool {
-        let note = self.read::<StoppedFile>(STOPPED).ok().flatten();
-        !self.has(RUNNING)
-            && note.is_some_and(|note| self.log_end().is_some_and(|end| end.label() != note.files.end))
     }
 
     /// Sets aside the files that the last clean stop has not listed, or rejects them. Returns whether there is a list.

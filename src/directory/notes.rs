@@ -68,11 +68,6 @@ impl Notes {
         self.0.try_write(source.file_name(), &FlagsFile { format: FORMAT, flags })
     }
 
-    /// Whether version 0.5 has run here since this one, and so has applied settings without a note.
-    pub(crate) fn were_passed_over(&self) -> bool {
-        self.0.has_outdated_stop()
-    }
-
     pub(crate) fn max_bytes(&self) -> Option<u64> {
         self.read::<LimitFile>(LIMIT).map(|file| file.max_bytes)
     }

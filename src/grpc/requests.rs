@@ -71,7 +71,7 @@ pub(super) fn watch(request: pb::WatchRequest) -> Result<Watch, Error> {
     let keys = match request.keys {
         None => WatchKeys::Prefix(Bytes::new()),
         Some(watch_request::Keys::Prefix(prefix)) => WatchKeys::Prefix(checked(prefix)?),
-        Some(watch_request::Keys::Key(key)) => WatchKeys::Key(Key::parse(key)?),
+        Some(watch_request::Keys::Key(key)) => WatchKeys::Key(Key::new(key)?),
     };
     let after = (!request.after.is_empty()).then(|| request.after.parse()).transpose()?;
     Ok(Watch { database: Database::new(request.database)?, keys, after, values: request.values })
@@ -91,18 +91,18 @@ fn step(step: pb::Step) -> Result<Step, Error> {
             return Err(invalid("a check requires a condition"));
         }
         Operation::Check(check) => {
-            Step::Check(Check { key: Key::parse(check.key)?, condition: condition(check.condition)? })
+            Step::Check(Check { key: Key::new(check.key)?, condition: condition(check.condition)? })
         }
-        Operation::Get(pb::GetRequest { key, consistency: 0, .. }) => Step::Get(Key::parse(key)?),
+        Operation::Get(pb::GetRequest { key, consistency: 0, .. }) => Step::Get(Key::new(key)?),
         Operation::Get(_) => return Err(invalid("a batch is always linearizable: do not set consistency")),
         Operation::Put(put) => Step::Set {
-            key: Key::parse(put.key)?,
+            key: Key::new(put.key)?,
             value: put.value,
             expiry: put_expiry(put.expiry)?,
             condition: condition(put.condition)?,
         },
         Operation::Delete(delete) => {
-            Step::Delete { key: Key::parse(delete.key)?, condition: condition(delete.condition)? }
+            Step::Delete { key: Key::new(delete.key)?, condition: condition(delete.condition)? }
         }
         Operation::Increment(request @ pb::IncrementRequest { condition: None, .. }) => {
             let Incr { key, by, ttl, .. } = increment(request)?;
@@ -119,7 +119,7 @@ fn step(step: pb::Step) -> Result<Step, Error> {
 }
 
 fn key_in(key: Bytes, database: u32) -> Result<Key, Error> {
-    Ok(Key::parse(key)?.in_database(Database::new(database)?))
+    Ok(Key::new(key)?.in_database(Database::new(database)?))
 }
 
 fn kind(asked: i32) -> Result<Option<Kind>, Error> {

@@ -9,7 +9,7 @@
 //! Invariants:
 //! * The source gets only commands that read or replicate.
 //! * A key appears under its name with its whole value and its deadline, or not at all.
-//! * A full target rejects the writes instead of evicting, from feature level 6 on.
+//! * A full target rejects the writes instead of evicting.
 //! * An equal key is skipped, so a second run continues the first.
 //!
 //! `copy` reads no snapshot: it lists the keys that change while it runs.

@@ -73,7 +73,7 @@ pub(crate) fn into_store(
         })?;
     for (key, entry) in replay.into_iter().flat_map(Replay::into_entries) {
         let entry = entry.shifted(offset.reversed());
-        match store.check_size(&entry) {
+        match Offline::check_size(&entry) {
             _ if entry.deadline.is_some_and(|deadline| deadline <= now) => {}
             Ok(()) => store.insert(&key, entry),
             Err(reason) => {

@@ -46,19 +46,6 @@ pub enum Condition {
     AbsentOrString,
 }
 
-impl Condition {
-    /// The lowest level whose log may hold this condition.
-    pub fn since(self) -> Level {
-        match self {
-            Condition::Always | Condition::Absent | Condition::Present | Condition::Version(_) => {
-                Level::FIRST
-            }
-            Condition::Persistent | Condition::Volatile => Level::ACCOUNTS,
-            Condition::String | Condition::AbsentOrString => Level::TYPES,
-        }
-    }
-}
-
 /// One change. Golden files in `tests/golden/` hold the encoding of each.
 ///
 /// `Debug` prints the lengths of keys and values only: they never reach logs.
@@ -278,16 +265,6 @@ impl Transaction {
     /// The keys of its commands and checks.
     pub(crate) fn keys(&self) -> impl Iterator<Item = &Key> {
         self.commands.iter().filter_map(Command::key).chain(self.checks.iter().map(|check| &check.key))
-    }
-
-    /// The length of its longest key, which may be one that a move brings.
-    pub(crate) fn longest_key_bytes(&self) -> usize {
-        let imports = self.commands.iter().flat_map(|command| match command {
-            Command::Shard(change) => change.imports(),
-            _ => &[],
-        });
-        let keys = self.keys().chain(imports.map(|import| &import.key));
-        keys.map(|key| key.as_bytes().len()).max().unwrap_or(0)
     }
 
     /// Whether the transaction is within the limits.

@@ -79,50 +79,6 @@ impl Recency {
     }
 }
 
-/// Version of everything on which replicas must agree: command set, cost constants, bounds, hashes, formats.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Level(pub u16);
-
-impl Level {
-    /// The lowest.
-    pub const FIRST: Level = Level(1);
-    /// Adds the setting `voters`.
-    pub const VOTERS: Level = Level(2);
-    /// Adds accounts, principals of transactions, and conditions on deadlines.
-    pub const ACCOUNTS: Level = Level(3);
-    /// Adds collections, databases, and rounds in which the leader evaluates commands.
-    pub const TYPES: Level = Level(4);
-    /// Adds the tags by which a node settles its writes after a failover, and the redelivery of pops.
-    pub(crate) const TAGS: Level = Level(5);
-    /// Adds eviction rules, rounds that overlap, and the hashing of long strings in blocks.
-    pub(crate) const CLASSES: Level = Level(6);
-    /// Adds evictions below the store's limit, for a full container or an undo, and the redelivery of pops by prefix.
-    pub(crate) const CEILING: Level = Level(7);
-    /// Adds the setting `announce-cluster`.
-    pub(crate) const ANNOUNCE: Level = Level(8);
-    /// Adds the eviction for a container that spares `last` keys.
-    pub(crate) const LAST_RESORT: Level = Level(8);
-    /// Adds values and commands that exceed a transaction of the log.
-    pub(crate) const LONG_VALUES: Level = Level(8);
-    /// Adds keys above 4,096 bytes.
-    pub(crate) const LONG_KEYS: Level = Level(9);
-    /// This binary's highest level.
-    pub const LATEST: Level = Level::LONG_KEYS;
-
-    /// The error text for a `subject` that needs this level in a cluster that is below it.
-    pub(crate) fn requirement(self, subject: &str) -> String {
-        format!(
-            "{subject} needs feature level {self}: upgrade all members, then run `kvorum cluster level raise`"
-        )
-    }
-}
-
-impl fmt::Display for Level {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.fmt(f)
-    }
-}
-
 /// The id of a member. A cluster never reuses it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct NodeId(pub u64);

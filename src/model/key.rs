@@ -5,7 +5,7 @@ use std::fmt;
 use bytes::Bytes;
 
 use super::Database;
-use super::limits::{MAX_KEY_BYTES, MAX_LONG_KEY_BYTES};
+use super::limits::MAX_LONG_KEY_BYTES;
 
 /// A key, checked for its length when it is made.
 ///
@@ -22,20 +22,21 @@ pub enum KeyError {
     /// No bytes at all.
     #[error("a key must not be empty")]
     Empty,
-    /// More than [`MAX_KEY_BYTES`].
-    #[error("the key has {0} bytes; the maximum is {MAX_KEY_BYTES}")]
+    /// More than 65,535 bytes.
+    #[error("the key has {0} bytes; the maximum is {MAX_LONG_KEY_BYTES}")]
     TooLarge(usize),
 }
 
 impl Key {
-    /// Takes over `bytes` if they are 1 to [`MAX_KEY_BYTES`] long.
+    /// Takes over `bytes` if they are 1 to 65,535 bytes long.
     pub fn new(bytes: impl Into<Bytes>) -> Result<Key, KeyError> {
-        Key::of_at_most(bytes.into(), MAX_KEY_BYTES)
+        Key::of_at_most(bytes.into(), MAX_LONG_KEY_BYTES)
     }
 
-    /// As [`Key::new`], but also takes a long key. The service rejects that below its feature level.
-    pub(crate) fn parse(bytes: impl Into<Bytes>) -> Result<Key, KeyError> {
-        Key::of_at_most(bytes.into(), MAX_LONG_KEY_BYTES)
+    /// Whether a store can have a key of these bytes.
+    #[inline]
+    pub(crate) fn is_valid(bytes: &[u8]) -> bool {
+        (1..=MAX_LONG_KEY_BYTES).contains(&bytes.len())
     }
 
     #[inline]
@@ -47,7 +48,7 @@ impl Key {
         }
     }
 
-    /// A key of any length. One that its level does not [allow](super::Level::allows_key) is always absent, and must not
+    /// A key of any length. One that is not [valid](Key::is_valid) is always absent, and must not
     /// leave a view.
     pub(crate) fn unchecked(bytes: Bytes) -> Key {
         Key { database: Database::DEFAULT, bytes }
@@ -92,7 +93,10 @@ mod tests {
     fn length_is_one_to_4096() {
         assert_eq!(Key::new(""), Err(KeyError::Empty));
         assert!(Key::new("k").is_ok());
-        assert!(Key::new(vec![0; MAX_KEY_BYTES]).is_ok());
-        assert_eq!(Key::new(vec![0; MAX_KEY_BYTES + 1]), Err(KeyError::TooLarge(MAX_KEY_BYTES + 1)));
+        assert!(Key::new(vec![0; MAX_LONG_KEY_BYTES]).is_ok());
+        assert_eq!(
+            Key::new(vec![0; MAX_LONG_KEY_BYTES + 1]),
+            Err(KeyError::TooLarge(MAX_LONG_KEY_BYTES + 1))
+        );
     }
 }

@@ -2,26 +2,23 @@
 
 use std::time::Duration;
 
-use super::Level;
-use super::feature::Feature;
-
 /// A write that is delayed for this long runs only if its client is still connected. After a shorter delay, a closed
 /// connection more likely belongs to a client that wants no reply than to one that has timed out.
 pub(crate) const MAX_UNCHECKED_DELAY: Duration = Duration::from_millis(500);
 
-/// Longest key below feature level 9, and longest prefix of a search, in bytes.
+/// Longest prefix of a search, and longest key in data below the floor, in bytes.
 pub const MAX_KEY_BYTES: usize = 4_096;
 
-/// Longest key from feature level 9 on. Events and held pops store its length in two bytes.
+/// Longest key. Events and held pops store its length in two bytes.
 pub(crate) const MAX_LONG_KEY_BYTES: usize = u16::MAX as usize;
 
 /// The setting `max_value_bytes` in [`Settings::default`](super::Settings): 8 MiB.
 pub const DEFAULT_MAX_VALUE_BYTES: u64 = 8 << 20;
 
-/// Largest value of a transaction, with room for its key and framing. Below feature level 8, no value is longer.
+/// Largest value of a transaction, with room for its key and framing.
 pub const MAX_VALUE_BYTES: u64 = (16 << 20) - (64 << 10);
 
-/// Largest value that `max_value_bytes` can allow from feature level 8 on. A value above [`MAX_VALUE_BYTES`] is long: it
+/// Largest value that `max_value_bytes` can allow. A value above [`MAX_VALUE_BYTES`] is long: it
 /// travels in parts.
 pub(crate) const MAX_LONG_VALUE_BYTES: u64 = 100 << 20;
 
@@ -42,8 +39,7 @@ pub(crate) const MAX_RULE_PREFIX_BYTES: usize = 256;
 /// transaction of the largest size room for its framing, and fits into a peer message.
 pub(crate) const MAX_ROUND_BYTES: usize = MAX_TRANSACTION_BYTES + (512 << 10);
 
-/// Most accounted bytes of a result that a command stores, and most bytes that a transaction or a script writes, from
-/// feature level 5 on.
+/// Most accounted bytes of a result that a command stores, and most bytes that a transaction or a script writes.
 pub(crate) const MAX_RESULT_BYTES: usize = 128 << 20;
 
 /// As [`MAX_ROUND_BYTES`], for a round that is staged over several log entries.
@@ -91,40 +87,8 @@ pub const MAX_LABEL_BYTES: usize = 200;
 /// Most bytes of values that one request reads or computes: 128 MiB. A short request can name a long value many times.
 pub const MAX_READ_BYTES: u64 = 128 << 20;
 
-/// The error text for a key of `length` bytes.
-pub(crate) fn key_too_large(length: usize) -> String {
-    let limit = format!("the key has {length} bytes; the maximum is");
-    match length {
-        ..=MAX_LONG_KEY_BYTES => {
-            format!("{limit} {MAX_KEY_BYTES}: {}", Level::LONG_KEYS.requirement("a longer key"))
-        }
-        _ => format!("{limit} {MAX_LONG_KEY_BYTES}"),
-    }
-}
+/// Longest hash field together with its value.
+pub(crate) const MAX_FIELD_BYTES: usize = MAX_LONG_VALUE_BYTES as usize + (32 << 10);
 
-impl Level {
-    pub(crate) fn max_key_bytes(self) -> usize {
-        if self.has(Feature::LongKeys) { MAX_LONG_KEY_BYTES } else { MAX_KEY_BYTES }
-    }
-
-    /// Whether a store can have this key. A short one needs no look at the level.
-    #[inline]
-    pub(crate) fn allows_key(self, key: &[u8]) -> bool {
-        (1..=MAX_KEY_BYTES).contains(&key.len()) || (1..=self.max_key_bytes()).contains(&key.len())
-    }
-
-    /// The highest value of the setting `max_value_bytes`.
-    pub(crate) fn max_value_bytes(self) -> u64 {
-        if self.has(Feature::LongValues) { MAX_LONG_VALUE_BYTES } else { MAX_VALUE_BYTES }
-    }
-
-    /// The longest hash field together with its value.
-    pub(crate) fn max_field_bytes(self) -> usize {
-        self.max_value_bytes() as usize + (32 << 10)
-    }
-
-    /// The most bytes of the commands that a client sends to a round: a full request, with the lengths of its words.
-    pub(crate) fn max_batch_bytes(self) -> usize {
-        MAX_ROUND_BYTES + if self.has(Feature::LongValues) { MAX_RESULT_BYTES } else { 0 }
-    }
-}
+/// Most bytes of the commands that a client sends to a round: a full request, with the lengths of its words.
+pub(crate) const MAX_BATCH_BYTES: usize = MAX_ROUND_BYTES + MAX_RESULT_BYTES;

@@ -15,6 +15,8 @@ const FRAME_BYTES: usize = 32;
 /// The purpose of a write. That of several writes is the maximum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum WriteKind {
+    /// It raises the feature level. A leader below the floor needs it as it needs its first entry.
+    Raise,
     /// It changes no key. An entry of this kind only moves time on.
     Empty,
     Flush,
@@ -37,6 +39,7 @@ impl LogRoom {
     /// Whether a write of `bytes` stays within the share of its kind.
     pub(crate) fn takes(self, kind: WriteKind, bytes: usize) -> bool {
         let kept_bytes = match kind {
+            WriteKind::Raise => return true,
             WriteKind::Flush => 0,
             WriteKind::Empty => self.reserve_bytes / 8,
             WriteKind::Delete => self.reserve_bytes / 8 * 3,
@@ -51,7 +54,7 @@ impl LogRoom {
         let bytes = transaction.size() + frames * FRAME_BYTES;
         let is_taken = self.takes(WriteKind::of_transaction(transaction), bytes);
         if is_taken {
-            self.bytes = self.bytes.map(|left| left - bytes as u64);
+            self.bytes = self.bytes.map(|left| left.saturating_sub(bytes as u64));
         }
         is_taken
     }
@@ -68,6 +71,7 @@ impl WriteKind {
 
     fn of_command(command: &Command) -> WriteKind {
         match command {
+            Command::Raise(_) => WriteKind::Raise,
             Command::Clear => WriteKind::Flush,
             Command::Delete { .. } => WriteKind::Delete,
             _ => WriteKind::Other,

@@ -3,7 +3,7 @@
 //! The public [`Eviction`] cannot grow. So a later policy is stored in two parts. The settings have its base, which
 //! allows the same victims in another order. The registry has the policy itself, until the settings get a policy again.
 
-use super::{Eviction, Level};
+use super::Eviction;
 
 /// An eviction policy. The numbers are part of the log and of snapshots.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -80,15 +80,6 @@ impl Policy {
             Policy::VolatileTtl => Eviction::VolatileTtl,
             Policy::NoEviction => Eviction::NoEviction,
             Policy::Lfu => Eviction::Lfu,
-        }
-    }
-
-    /// The lowest level that has it.
-    pub(crate) fn since(self) -> Level {
-        match self {
-            Policy::Lru | Policy::VolatileLru | Policy::VolatileTtl | Policy::NoEviction => Level::FIRST,
-            Policy::Lfu => Level::TYPES,
-            Policy::VolatileLfu | Policy::VolatileRandom | Policy::Random => Level::TAGS,
         }
     }
 

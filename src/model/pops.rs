@@ -136,5 +136,5 @@ pub(super) fn encode_key(key: &Key, out: &mut Vec<u8>) {
 pub(super) fn decode_key(input: &mut &[u8]) -> Option<Key> {
     let database = Database::new(input.try_get_u8().ok()?).ok()?;
     let length = usize::from(input.try_get_u16_le().ok()?);
-    Some(Key::parse(input.split_off(..length)?.to_vec()).ok()?.in_database(database))
+    Some(Key::new(input.split_off(..length)?.to_vec()).ok()?.in_database(database))
 }

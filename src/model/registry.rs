@@ -28,7 +28,7 @@ use bytes::{Buf, Bytes};
 use sha1::{Digest, Sha1};
 
 use super::pops::{decode_key, encode_key};
-use super::{Database, EvictionRules, Level, Slot, Timestamp};
+use super::{Database, EvictionRules, Slot, Timestamp};
 use super::{HeldPop, Key, LibraryChange, Notifications, Parameter, Policy, Prefixes, Receipts};
 
 /// `Debug` prints the length of a script only: it may hold values.
@@ -110,15 +110,6 @@ impl UndoRecord {
 impl RegistryChange {
     pub(crate) fn announce_cluster(is_on: bool) -> RegistryChange {
         RegistryChange::Parameter(Parameter::AnnounceCluster, Some(is_on.into()))
-    }
-
-    /// The lowest level at which a new store can begin with this change.
-    pub(crate) fn seed_level(&self) -> Level {
-        match self {
-            RegistryChange::Parameter(Parameter::AnnounceCluster, _) => Level::ANNOUNCE,
-            RegistryChange::RedeliveryPrefixes(_) => Level::CEILING,
-            _ => Level::CLASSES,
-        }
     }
 
     pub(crate) fn encode(&self) -> Vec<u8> {

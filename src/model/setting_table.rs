@@ -3,8 +3,8 @@
 use std::fmt;
 use std::ops::RangeInclusive;
 
-use super::limits::{MAX_LONG_VALUE_BYTES, MAX_VALUE_BYTES};
-use super::{Level, Notifications, Parameter, Policy, Prefixes, RegistryChange, SettingsChange};
+use super::limits::MAX_LONG_VALUE_BYTES;
+use super::{Notifications, Parameter, Policy, Prefixes, RegistryChange, SettingsChange};
 
 /// Maximum number of voters.
 pub(crate) const MAX_VOTERS: u64 = 31;
@@ -17,14 +17,14 @@ pub(crate) const SETTINGS: &[Setting] = &[
         redis_names: &["maxmemory"],
         seed: Some(Seed { key: "store.max_bytes", default: "0" }),
         help: "Maximum accounted bytes of keys and values; 0 for no limit",
-        ..row(SettingType::Size, Level::FIRST, Storage::Field(|all| &mut all.max_bytes))
+        ..row(SettingType::Size, Storage::Field(|all| &mut all.max_bytes))
     },
     Setting {
         name: Some("max_keys"),
         title: "Maximum keys",
         seed: Some(Seed { key: "store.max_keys", default: "0" }),
         help: "Maximum number of keys; 0 for no limit",
-        ..row(SettingType::Integer, Level::FIRST, Storage::Field(|all| &mut all.max_keys))
+        ..row(SettingType::Integer, Storage::Field(|all| &mut all.max_keys))
     },
     Setting {
         name: Some("eviction"),
@@ -33,7 +33,7 @@ pub(crate) const SETTINGS: &[Setting] = &[
         seed: Some(Seed { key: "store.eviction", default: "noeviction" }),
         help: "Eviction policy when a limit is reached: `lru`, `lfu`, `allkeys-random`, `volatile-lru`, `volatile-lfu`, \
                `volatile-random`, `volatile-ttl` or `noeviction`",
-        ..row(SettingType::Policy, Level::FIRST, Storage::Policy)
+        ..row(SettingType::Policy, Storage::Policy)
     },
     Setting {
         name: Some("max_value_bytes"),
@@ -42,7 +42,7 @@ pub(crate) const SETTINGS: &[Setting] = &[
         seed: Some(Seed { key: "store.max_value_bytes", default: "100MiB" }),
         help: "Maximum value size in bytes",
         range: 1..=MAX_LONG_VALUE_BYTES as i128,
-        ..row(SettingType::Size, Level::FIRST, Storage::Field(|all| &mut all.max_value_bytes))
+        ..row(SettingType::Size, Storage::Field(|all| &mut all.max_value_bytes))
     },
     Setting {
         name: Some("voters"),
@@ -50,12 +50,9 @@ pub(crate) const SETTINGS: &[Setting] = &[
         help: "Target number of voters (odd); 0 for the largest odd number of eligible members",
         range: 0..=MAX_VOTERS as i128,
         is_odd: true,
-        ..row(SettingType::Integer, Level::VOTERS, Storage::Field(|all| &mut all.voters))
+        ..row(SettingType::Integer, Storage::Field(|all| &mut all.voters))
     },
-    Setting {
-        redis_names: &["notify-keyspace-events"],
-        ..row(SettingType::Events, Level::TYPES, Storage::Notifications)
-    },
+    Setting { redis_names: &["notify-keyspace-events"], ..row(SettingType::Events, Storage::Notifications) },
     Setting {
         name: Some("redeliver_pops"),
         title: "Redeliver all pops",
@@ -63,7 +60,7 @@ pub(crate) const SETTINGS: &[Setting] = &[
         seed: Some(Seed { key: "store.redeliver_pops", default: "false" }),
         help: "Return the elements of a blocking pop to their key if the reply does not reach the client",
         is_http_command: true,
-        ..row(SettingType::Switch, Level::TAGS, Storage::Redelivery)
+        ..row(SettingType::Switch, Storage::Redelivery)
     },
     Setting {
         name: Some("redeliver_prefixes"),
@@ -72,7 +69,7 @@ pub(crate) const SETTINGS: &[Setting] = &[
         seed: Some(Seed { key: "store.redeliver_prefixes", default: "" }),
         help: "Comma-separated prefixes of the keys whose blocking pops are redelivered; setting `redeliver_pops` clears them",
         is_http_command: true,
-        ..row(SettingType::Prefixes, Level::CEILING, Storage::RedeliveryPrefixes)
+        ..row(SettingType::Prefixes, Storage::RedeliveryPrefixes)
     },
     Setting {
         redis_names: &["announce-cluster"],
@@ -80,12 +77,12 @@ pub(crate) const SETTINGS: &[Setting] = &[
         help: "Whether plain Redis ports serve `CLUSTER`; by default they do, unless the store begins with the files of a \
                standalone Redis",
         is_http_command: true,
-        ..row(SettingType::Switch, Level::ANNOUNCE, Storage::Parameter(Parameter::AnnounceCluster))
+        ..row(SettingType::Switch, Storage::Parameter(Parameter::AnnounceCluster))
     },
-    parameter(&["slowlog-log-slower-than"], Level::TAGS, Parameter::SlowMicros),
-    parameter(&["slowlog-max-len"], Level::TAGS, Parameter::SlowEntries),
-    parameter(&["timeout"], Level::TAGS, Parameter::IdleSeconds),
-    parameter(&["busy-reply-threshold", "lua-time-limit"], Level::TAGS, Parameter::ScriptMillis),
+    parameter(&["slowlog-log-slower-than"], Parameter::SlowMicros),
+    parameter(&["slowlog-max-len"], Parameter::SlowEntries),
+    parameter(&["timeout"], Parameter::IdleSeconds),
+    parameter(&["busy-reply-threshold", "lua-time-limit"], Parameter::ScriptMillis),
 ];
 
 /// A setting that the members of a cluster agree on.
@@ -102,8 +99,6 @@ pub(crate) struct Setting {
     pub(crate) seed: Option<Seed>,
     pub(crate) help: &'static str,
     pub(crate) kind: SettingType,
-    /// The feature level from which it can change.
-    pub(crate) since: Level,
     /// The valid numbers. With `is_odd`, only the odd ones and 0.
     pub(crate) range: RangeInclusive<i128>,
     pub(crate) is_odd: bool,
@@ -208,33 +203,6 @@ impl Setting {
         }
         Ok(())
     }
-
-    /// Lowers a maximum size of values to the one that `level` allows. The default of a node may be above that.
-    pub(crate) fn fit_to(&self, value: SettingValue, level: Level) -> SettingValue {
-        match value {
-            SettingValue::Number(bytes) if self.name == Some("max_value_bytes") => {
-                SettingValue::Number(bytes.min(level.max_value_bytes().into()))
-            }
-            value => value,
-        }
-    }
-
-    /// Checks that a cluster at `level` can store a value.
-    pub(crate) fn check_level(&self, value: &SettingValue, level: Level) -> Result<(), String> {
-        match value {
-            SettingValue::Policy(policy) if policy.since() > level => {
-                Err(policy.since().requirement(&format!("the eviction policy `{}`", policy.name())))
-            }
-            _ if self.fit_to(value.clone(), level) != *value => {
-                Err(Level::LONG_VALUES.requirement(&format!("a `max_value_bytes` above {MAX_VALUE_BYTES}")))
-            }
-            _ if self.since <= level => Ok(()),
-            _ if !self.is_in_registry() => {
-                Err(self.since.requirement(&format!("the `{}` setting", self.label())))
-            }
-            _ => Err(self.since.requirement(self.label())),
-        }
-    }
 }
 
 impl fmt::Display for SettingValue {
@@ -278,7 +246,7 @@ impl SettingsChange {
     }
 }
 
-const fn row(kind: SettingType, since: Level, storage: Storage) -> Setting {
+const fn row(kind: SettingType, storage: Storage) -> Setting {
     Setting {
         name: None,
         title: "",
@@ -287,16 +255,15 @@ const fn row(kind: SettingType, since: Level, storage: Storage) -> Setting {
         seed: None,
         help: "",
         kind,
-        since,
         range: 0..=u64::MAX as i128,
         is_odd: false,
         storage,
     }
 }
 
-const fn parameter(redis_names: &'static [&'static str], since: Level, parameter: Parameter) -> Setting {
+const fn parameter(redis_names: &'static [&'static str], parameter: Parameter) -> Setting {
     let range = *parameter.range().start() as i128..=*parameter.range().end() as i128;
-    Setting { redis_names, range, ..row(SettingType::Integer, since, Storage::Parameter(parameter)) }
+    Setting { redis_names, range, ..row(SettingType::Integer, Storage::Parameter(parameter)) }
 }
 
 #[cfg(test)]

@@ -326,10 +326,10 @@ impl Formation {
             return Ok(Err(format!("the seed {} to create the cluster", name.seeds[0])));
         }
         let levels = hello.values().filter_map(|seed| u16::try_from(seed.hello.max_level).ok()).map(Level);
-        let known = levels.chain([name.max_level]).min().unwrap_or(Level::FIRST).max(Level::FIRST);
-        let level = self.level(known).await?;
+        let known = levels.chain([name.max_level]).min().unwrap_or(name.max_level);
+        let level = self.level(known).await?.max(Level::FLOOR);
         if level > known {
-            return Ok(Err(format!("every seed to support feature level {level}, which the backup needs")));
+            return Ok(Err(format!("every seed to support feature level {level}")));
         }
         match self.promises(hello, level).await? {
             Ok(incarnations) => self.create(&incarnations, level).await.map(Ok),
@@ -492,6 +492,6 @@ impl Formation {
             incarnation: self.bootstrap.incarnation,
             boot: self.boot,
         };
-        link.call(&me.to(0, 0, Level::FIRST.0), ask, patience).await
+        link.call(&me.to(0, 0, Level::FLOOR.0), ask, patience).await
     }
 }

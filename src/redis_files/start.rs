@@ -231,7 +231,7 @@ impl Start {
         record: &mut Record,
     ) -> Result<(), OpenError> {
         tracing::info!(file = %head.display(), "loading the data of Redis, which has changed since the last save");
-        let cluster = read.cluster;
+        let (cluster, from) = (read.cluster, read.store.level());
         let (store, backup) = self.replace_keys(head, read, record).map_err(|error| {
             let advice = "Nothing is loaded. To serve the earlier keys of the store, start once with KVORUM_START_FROM=store";
             OpenError::io(head, io::Error::other(format!("{error}. {advice}")))
@@ -240,6 +240,9 @@ impl Start {
         record.loading = Some(state.clone());
         self.write(record)?;
         node.write_store(store)?;
+        if from < Level::FLOOR {
+            tracing::warn!(%from, to = %Level::FLOOR, "{}", Level::RAISED_TO_FLOOR);
+        }
         tracing::warn!(file = %head.display(), backup = %backup.display(), "this file has replaced the keys and functions; the backup has the earlier ones");
         self.note_load(head, state, record)
     }

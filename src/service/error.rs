@@ -6,7 +6,7 @@ use super::outage::Outage;
 use super::request::Removal;
 use crate::commands::Failure;
 use crate::model::code::Code;
-use crate::model::limits::{MAX_VALUE_BYTES, key_too_large};
+use crate::model::limits::MAX_VALUE_BYTES;
 use crate::model::{Denial, InvalidDatabase, InvalidPosition, KeyError, PermissionError, Version};
 use crate::raft::{self, AdminError, Fault};
 
@@ -26,7 +26,7 @@ pub enum Error {
     #[error("{0}")]
     InvalidArgument(String),
     /// The key is too long.
-    #[error("{}", key_too_large(*.0))]
+    #[error("{}", KeyError::TooLarge(*.0))]
     KeyTooLarge(usize),
     /// The value is longer than the setting `max_value_bytes`.
     #[error("the value exceeds the maximum of {limit_bytes} bytes (max_value_bytes){}", value_advice(*limit_bytes))]
@@ -433,7 +433,6 @@ pub(super) fn administration(task: &'static str, error: AdminError) -> Error {
 mod tests {
     use super::*;
     use crate::commands::Replies;
-    use crate::model::Level;
 
     /// Goal: an error of another shard keeps its code, and a rejection never becomes an unknown outcome.
     #[test]
@@ -481,10 +480,6 @@ mod tests {
         }
         let down = Error::ShardDown(1);
         assert_eq!(through_reply(down.clone().into()), Error::Unreachable(down.to_string()));
-        assert_eq!(
-            through_reply(Failure::level("this")),
-            Error::Conflict(Level::TYPES.requirement("this").into())
-        );
         assert_eq!(through_reply(Failure::SYNTAX), Error::InvalidArgument("syntax error".to_owned()));
     }
 

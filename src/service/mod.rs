@@ -34,7 +34,6 @@ mod failover;
 mod gate;
 mod keys;
 mod kv;
-mod levels;
 mod logins;
 mod memory;
 mod moves;
@@ -70,7 +69,6 @@ pub(crate) use context::Requester;
 pub(crate) use error::Rejection;
 pub use error::{Applied, Error};
 pub(crate) use execute::Executed;
-pub use execute::{Draft, Edit, Edited, Held};
 pub(crate) use gate::{
     Bodies, Chunk, ClusterPoint, ClusterStats, Convert, RedisSessions, SessionCommands, StatsScope, TooSlow,
 };

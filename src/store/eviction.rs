@@ -18,11 +18,12 @@
 use std::sync::Arc;
 
 use super::effects::Effects;
+use super::feature::Feature;
 use super::hash::words;
 use super::level::{EVICT_STEPS, WEIGHT_UNIT};
 use super::limits::Need;
 use super::state::Store;
-use crate::model::{Ceiling, Class, Eviction, Feature, Key, Parameter, Policy, Reason, StoreLimits, Touch};
+use crate::model::{Ceiling, Class, Eviction, Key, Parameter, Policy, Reason, StoreLimits, Touch};
 use crate::store::keyspace::{Keyspace, Place, Totals, cost_of};
 
 impl Store {

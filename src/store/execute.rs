@@ -9,6 +9,7 @@
 //! exactly the commands before them.
 
 use super::effects::Effects;
+use super::feature::Feature;
 use super::keyspace::{HashedString, InPlace, Payload};
 use super::level::cost;
 use super::limits::{Limits, Need};
@@ -18,8 +19,8 @@ use super::transaction::is_use;
 use super::verdict::Verdict;
 use super::write::Target;
 use crate::model::{
-    Command, Database, Denial, Feature, Key, Outcome, Query, Reason, Settings, ShardId, Timestamp,
-    Transaction, Version,
+    Command, Database, Denial, Key, Outcome, Query, Reason, Settings, ShardId, Timestamp, Transaction,
+    Version,
 };
 use crate::store::keyspace::{Totals, WINDOW, cost_of};
 use crate::store::transaction::{Current, Decision, decide};

@@ -51,7 +51,7 @@ impl Store {
                 continue;
             };
             let removal = Edit::Remove(budget.take(hash, self.now));
-            let key = Key::parse(record.key().to_vec()).expect("stored keys were checked");
+            let key = Key::new(record.key().to_vec()).expect("stored keys were checked");
             let key = key.in_database(place.database);
             let written = self.written_revision();
             self.edit((&key, Kind::Hash), &[&removal], None, effects);

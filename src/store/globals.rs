@@ -1,8 +1,9 @@
 //! Replicated state beside the entries.
 
 use super::accounts::AccountTotals;
+use super::feature::Feature;
 use super::hash::{StateHash, words};
-use crate::model::{Feature, Level, Settings, Timestamp};
+use crate::model::{Level, Settings, Timestamp};
 
 /// Everything replicated that is not an entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

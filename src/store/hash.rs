@@ -13,7 +13,8 @@ use std::fmt;
 
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
-use crate::model::{Database, Feature, Key, Kind, Level, Slot, Timestamp};
+use super::feature::Feature;
+use crate::model::{Database, Key, Kind, Level, Slot, Timestamp};
 
 /// A string of this length is long. Replicas must agree on both sizes.
 pub(super) const LONG_STRING_BYTES: usize = 16 << 10;

@@ -32,6 +32,7 @@ mod effects;
 mod events;
 mod eviction;
 mod execute;
+mod feature;
 mod fields;
 mod flight;
 mod ghosts;

@@ -8,9 +8,10 @@
 //!
 //! Invariant: a key has at most one shard that serves it, whichever catalog each shard has.
 
+use super::feature::Feature;
 use super::level::PURGE_SLOTS;
 use super::state::Store;
-use crate::model::{Database, Feature, Rules, ShardState, Slot};
+use crate::model::{Database, Rules, ShardState, Slot};
 
 /// Slots that a count visits under one hold of the lock.
 const COUNT_SLOTS: u32 = 4_096;

@@ -150,7 +150,7 @@ impl Store {
                 record.key().starts_with(prefix) && !record.is_expired(now) && may_see(record.key())
             });
             if let Some(record) = wanted {
-                let key = Key::parse(Bytes::copy_from_slice(record.key())).expect("stored keys were checked");
+                let key = Key::new(Bytes::copy_from_slice(record.key())).expect("stored keys were checked");
                 let item = item(key.in_database(database), &record, values);
                 bytes += record.key().len() + item.value.as_ref().map_or(0, Bytes::len);
                 items.push((item, record.kind()));

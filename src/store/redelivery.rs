@@ -78,7 +78,7 @@ impl Store {
             return;
         }
         let record = self.databases.at(place);
-        let Ok(key) = Key::parse(record.key().to_vec()) else { return };
+        let Ok(key) = Key::new(record.key().to_vec()) else { return };
         let (key, deadline) = (key.in_database(place.database), record.deadline());
         if reason != Reason::Deleted {
             self.forget_pops(&key);

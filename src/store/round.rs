@@ -10,6 +10,7 @@
 use std::sync::Arc;
 
 use super::effects::Effects;
+use super::feature::Feature;
 use super::hash::{has_blocks, words};
 use super::keyspace::InPlace;
 use super::level::{LIMIT_STEPS, SWEEP_STEPS};
@@ -20,8 +21,8 @@ use super::swap::swapped_keys;
 use super::view::{Basis, Entry, Fault, Source, Space, Stored, Value, View, excess};
 use super::write::Target;
 use crate::model::{
-    Base, Class, Database, Edit, Eviction, Feature, Key, Kind, Mutation, Patch, Principal, Reason,
-    RegistryChange, Round, Timestamp, Touch,
+    Base, Class, Database, Edit, Eviction, Key, Kind, Mutation, Patch, Principal, Reason, RegistryChange,
+    Round, Timestamp, Touch,
 };
 use crate::store::collection::Collection;
 use crate::store::keyspace::{Keyspace, Payload, Record, Totals, WINDOW, cost_of};
@@ -76,7 +77,6 @@ impl Store {
     pub(super) fn basis(&self) -> Basis {
         Basis {
             now: self.now,
-            level: self.level,
             max_value_bytes: self.settings.max_value_bytes,
             store_limits: self.store_limits(),
             hasher: self.databases[Database::DEFAULT].index.hasher(),

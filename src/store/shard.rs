@@ -13,6 +13,7 @@ use std::sync::Arc;
 
 use super::collection::Collection;
 use super::effects::Effects;
+use super::feature::Feature;
 use super::keyspace::{InPlace, Payload, Place, Record, Stamp, WINDOW, cost_of};
 use super::level::{PURGE_SLOTS, cost};
 use super::limits::Need;
@@ -21,9 +22,8 @@ use super::view::Stored;
 use crate::model::codec::decode_import;
 use crate::model::limits::{MAX_DEADLINE_MS, MAX_RESULT_BYTES};
 use crate::model::{
-    Attempt, Catalog, Database, Edit, Feature, Import, Imported, Key, Kind, Operation, Outcome, Patch,
-    RegistryChange, ShardId, ShardState, Slot, SlotRange, SlotSet, Timestamp, Transfer, Version,
-    shift_deadlines,
+    Attempt, Catalog, Database, Edit, Import, Imported, Key, Kind, Operation, Outcome, Patch, RegistryChange,
+    ShardId, ShardState, Slot, SlotRange, SlotSet, Timestamp, Transfer, Version, shift_deadlines,
 };
 
 /// Slots that an export visits under one hold of the lock.
@@ -335,7 +335,7 @@ impl Store {
         let exported = places.into_iter().filter_map(|place| {
             let record = self.databases.at(place);
             self.shard().filter(|shard| shard.slot(place.database, record.key()).is_in(slots))?;
-            let key = Key::parse(record.key().to_vec()).ok()?.in_database(place.database);
+            let key = Key::new(record.key().to_vec()).ok()?.in_database(place.database);
             Some((key, Stored::new(&record, place.database.slot(record.slot()))))
         });
         (exported.collect(), next)

@@ -1,9 +1,10 @@
 //! The verdict on a transaction, before it changes anything.
 
 use super::effects::Effects;
+use super::feature::Feature;
 use super::limits::Need;
 use super::state::Store;
-use crate::model::{Check, Command, Database, FailedCheck, Feature, Mode, Outcome, Transaction, Version};
+use crate::model::{Check, Command, Database, FailedCheck, Mode, Outcome, Transaction, Version};
 use crate::store::keyspace::{Totals, WINDOW, cost_of};
 use crate::store::transaction::{Current, Draft, Origin, Present, Stage, Staged, holds};
 

@@ -40,7 +40,7 @@ impl Changes {
         let Some(after) = visit.query.text("after") else { return Ok(changes) };
         let after: Bookmark = after.parse()?;
         let list = WatchKeys::Prefix(visit.query.bytes("prefix").unwrap_or_default().to_owned().into());
-        let key = visit.query.bytes("key").map(|key| Key::parse(key.to_owned())).transpose()?;
+        let key = visit.query.bytes("key").map(|key| Key::new(key.to_owned())).transpose()?;
         let database = visit.query.database()?;
         for (id, keys) in [("list", list)].into_iter().chain(key.map(|key| ("detail", WatchKeys::Key(key)))) {
             let watch = Watch { database, keys, after: Some(after.clone()), values: false };

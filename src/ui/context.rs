@@ -52,12 +52,6 @@ impl Context {
         self.listeners.take(viewer).ok_or(Error::Overloaded)
     }
 
-    /// The databases that the cluster's feature level has.
-    pub(super) fn databases(&self) -> Vec<Database> {
-        let has_types = self.kv().is_ok_and(|kv| kv.has_types());
-        Database::all().filter(|database| has_types || *database == Database::DEFAULT).collect()
-    }
-
     /// Whether a page offers to write a key, or for `None` to create keys.
     pub(super) fn may_write(&self, visit: &Visit, key: Option<&[u8]>) -> bool {
         self.kv().is_ok_and(|kv| kv.access.may_write(&visit.principal, key))

@@ -33,7 +33,7 @@ pub enum Urgency {
     Ordinary,
     /// The append adds no data: it removes some, or moves time on.
     Removal,
-    /// The cluster needs it to go on: a blank entry or a membership.
+    /// The cluster needs it to go on: a blank entry, a membership or a raise of the level.
     Needed,
 }
 

@@ -17,6 +17,7 @@ mod circles;
 mod foreign;
 mod layers;
 mod leftovers;
+mod levels;
 mod pages;
 mod papers;
 mod project;
@@ -70,6 +71,11 @@ fn files_time_and_process_are_reached_through_one_place() {
 #[test]
 fn the_core_is_deterministic() {
     check(foreign::check_determinism);
+}
+
+#[test]
+fn only_readers_of_stored_data_name_old_levels() {
+    check(levels::check);
 }
 
 #[test]

@@ -60,7 +60,7 @@ pub(crate) struct Set {
     #[command(flatten)]
     pub(crate) ttl: TimeToLive,
     /// Keep the key's current TTL
-    #[arg(long, conflicts_with_all = ["time", "ttl_ms"])]
+    #[arg(long, conflicts_with_all = ["time"])]
     pub(crate) keep_ttl: bool,
     /// Set only if the key has this version
     #[arg(long, value_name = "VERSION", conflicts_with = "if_absent")]
@@ -159,10 +159,6 @@ pub(crate) struct Ttl {
     /// Set the TTL, as in 500ms, 60s, 5m, 12h or 7d
     #[arg(long, value_name = "TIME", value_parser = time::ttl, conflicts_with_all = ["persist", "consistency"])]
     pub(crate) set: Option<Lifetime>,
-    /// Set the TTL in milliseconds
-    #[arg(long, value_name = "MS", value_parser = time::ttl_ms, hide = true)]
-    #[arg(conflicts_with_all = ["set", "persist", "consistency"])]
-    pub(crate) set_ms: Option<Lifetime>,
     /// Remove the TTL
     #[arg(long, conflicts_with = "consistency")]
     pub(crate) persist: bool,

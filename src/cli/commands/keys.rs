@@ -124,7 +124,7 @@ pub(crate) fn incr(incr: &Incr) -> Result<Exit, Failure> {
 
 /// Prints how long a key has left, or changes it.
 pub(crate) fn ttl(ttl: &keys::Ttl) -> Result<Exit, Failure> {
-    let set_ms = ttl.set.or(ttl.set_ms).map(Ttl::millis);
+    let set_ms = ttl.set.map(Ttl::millis);
     let body = set_ms.map(|ttl_ms| json!({ "ttl_ms": ttl_ms }).to_string().into_bytes()).unwrap_or_default();
     let (method, headers) = match (set_ms, ttl.persist) {
         (Some(_), _) => ("PUT", vec![("Content-Type", "application/json".to_owned())]),

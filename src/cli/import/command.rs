@@ -96,7 +96,7 @@ fn find_target(server: &Server, source_database: Option<u32>) -> Result<Target, 
         let cluster = status["cluster"].as_str().map(str::to_owned);
         let announced =
             status["redis_address"].as_str().and_then(|address| address.rsplit(':').next()?.parse().ok());
-        // Older nodes announce no port, and a published port is closed inside the network of the containers.
+        // A published port is closed inside the network of the containers.
         let mut nodes = Vec::new();
         for port in announced.filter(|port| *port != REDIS_PORT).into_iter().chain([REDIS_PORT]) {
             for (_, base) in server.bases()? {

@@ -2,7 +2,6 @@
 
 use crate::commands::protocol::{Failure, Output, Protocol, Request};
 use crate::commands::spec::{Control, Family, row};
-use crate::model::Level;
 use crate::store::View;
 
 #[rustfmt::skip]
@@ -45,7 +44,7 @@ pub(crate) const COMMANDS: Family = Family::new("connection", &[
     row("client|setname", 3, "connection-name", "2.6.9", "noscript loading stale connection never_waits")
         .summary("Sets the name of this connection").routed("all_nodes", "all_succeeded").control(Control::ClientSetname),
     row("client|tracking", -3, "<ON | OFF> [REDIRECT client-id] [PREFIX prefix [PREFIX prefix ...]] [BCAST] [OPTIN] [OPTOUT] [NOLOOP]", "6.0.0", "noscript loading stale connection")
-        .summary("Turns invalidations for client-side caching on or off").needs(Level::TYPES).control(Control::ClientTracking),
+        .summary("Turns invalidations for client-side caching on or off").control(Control::ClientTracking),
     row("client|trackinginfo", 2, "", "6.2.0", "noscript loading stale connection")
         .summary("Returns the tracking state of this connection").control(Control::ClientTrackinginfo),
     row("client|unblock", -3, "client-id [TIMEOUT | ERROR]", "5.0.0", "admin noscript loading stale connection")

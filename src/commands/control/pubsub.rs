@@ -7,7 +7,7 @@ use crate::commands::leader::Leader;
 use crate::commands::protocol::{Failure, Output, Request};
 use crate::commands::spec::{Control, Family, Spread, row};
 use crate::model::limits::{MAX_CHANNEL_BYTES, MAX_PATTERN_BYTES};
-use crate::model::{Access, Level, Message, Scope};
+use crate::model::{Access, Message, Scope};
 use crate::store::{Fault, View};
 
 const SUBSCRIPTION: &str = "pubsub noscript loading stale sets_up";
@@ -45,7 +45,7 @@ pub(crate) const COMMANDS: Family = Family::new("pubsub", &[
         .summary("Unsubscribes from shard channels").keys(1, -1, 1, "not_key").control(Control::Unsubscribe(Scope::Shard)),
     row("unsubscribe", -1, "[channel [channel ...]]", "2.0.0", SUBSCRIPTION)
         .summary("Unsubscribes from channels").control(Control::Unsubscribe(Scope::Channel)),
-]).needs(Level::TYPES);
+]);
 
 /// Checks the length of a channel or pattern.
 pub(crate) fn check_channel(scope: Scope, name: &[u8]) -> Result<(), Failure> {

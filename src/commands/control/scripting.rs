@@ -3,7 +3,7 @@
 use crate::commands::leader::Leader;
 use crate::commands::protocol::{Failure, Output, Request};
 use crate::commands::spec::{Control, Family, Scripting, Spread, row};
-use crate::model::{Access, Level, RegistryChange};
+use crate::model::{Access, RegistryChange};
 use crate::store::{Fault, View};
 
 const EVAL: &str = "script numkeys [key [key ...]] [arg [arg ...]]";
@@ -30,8 +30,8 @@ pub(crate) const COMMANDS: Family = Family::new("scripting", &[
     row("script|load", 3, "script", "2.6.0", "noscript stale scripting any_shard")
         .summary("Stores a script on all nodes").spread(Spread::Shards).script(Scripting::Load),
     row("script|show", 3, "sha1", "8.0.0", "noscript stale scripting")
-        .summary("Returns the source of a stored script").needs(Level::TAGS).on_leader(show),
-]).needs(Level::TYPES);
+        .summary("Returns the source of a stored script").on_leader(show),
+]);
 
 fn show(
     request: &Request<'_>,

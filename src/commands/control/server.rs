@@ -5,7 +5,7 @@ use crate::commands::leader::Leader;
 use crate::commands::protocol::{Failure, Output, Request};
 use crate::commands::spec::{Control, Family, Spread, row};
 use crate::model::code::Code;
-use crate::model::{Level, Parameter, RegistryChange, Role, Setting, Storage, Timestamp};
+use crate::model::{Parameter, RegistryChange, Role, Setting, Storage, Timestamp};
 use crate::store::{Fault, View};
 
 #[rustfmt::skip]
@@ -102,20 +102,11 @@ fn set_in_registry(
 ) -> Result<(), Failure> {
     view.rights().as_role(Role::Admin).map_err(Fault::Denied)?;
     let setting = Setting::in_redis(request.word(2)).ok_or(Failure::SYNTAX)?;
-    let (change, since) = match (setting.storage, parse_setting(setting, request.word(3))) {
+    let change = match (setting.storage, parse_setting(setting, request.word(3))) {
         // The policy itself is not in the registry: see `Parameter::PolicyNamed`.
-        (Storage::Policy, _) => (RegistryChange::Parameter(Parameter::PolicyNamed, Some(1)), Level::TAGS),
-        (_, value) => (
-            value.ok().and_then(|value| setting.registry_change(value)).ok_or(Failure::SYNTAX)?,
-            setting.since,
-        ),
+        (Storage::Policy, _) => RegistryChange::Parameter(Parameter::PolicyNamed, Some(1)),
+        (_, value) => value.ok().and_then(|value| setting.registry_change(value)).ok_or(Failure::SYNTAX)?,
     };
-    if view.level() < since {
-        return Err(Failure::with_code(
-            Code::Conflict,
-            format!("ERR {}", since.requirement(setting.label())),
-        ));
-    }
     view.change_registry(change);
     output.simple("OK");
     Ok(())

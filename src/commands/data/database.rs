@@ -3,7 +3,7 @@
 use crate::commands::protocol::{Failure, Output, Request};
 use crate::commands::spec::{Family, Plan, Shape, Spread, row};
 use crate::model::code::Code;
-use crate::model::{Command, Database, Feature, Level, Swap};
+use crate::model::{Command, Database, Swap};
 use crate::store::View;
 
 #[rustfmt::skip]
@@ -14,7 +14,7 @@ pub(crate) const COMMANDS: Family = Family::new("server", &[
     row("flushdb", -1, "[ASYNC | SYNC]", "1.0.0", "write keyspace dangerous flushes")
         .summary("Deletes the keys of the database").spread(Spread::Keyspace).plan(plan_flushdb).run(flushdb),
     row("swapdb", 3, "index1 index2", "4.0.0", "write fast keyspace dangerous")
-        .summary("Exchanges the keys of two databases").needs(Level::TAGS).run(swapdb),
+        .summary("Exchanges the keys of two databases").run(swapdb),
 ]);
 
 fn dbsize(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
@@ -39,7 +39,7 @@ fn plan_flush(request: &Request<'_>, plan: &mut Plan, is_first: bool) -> Result<
 }
 
 fn plan_flushall(request: &Request<'_>, plan: &mut Plan) -> Result<Option<Shape>, Failure> {
-    plan_flush(request, plan, !plan.level.has(Feature::Databases))
+    plan_flush(request, plan, false)
 }
 
 fn plan_flushdb(request: &Request<'_>, plan: &mut Plan) -> Result<Option<Shape>, Failure> {

@@ -4,7 +4,7 @@ use super::stream::check_piece;
 use crate::commands::protocol::{Failure, Output, Request};
 use crate::commands::spec::{Family, row};
 use crate::model::limits::{MAX_DEADLINE_MS, MAX_RESULT_BYTES};
-use crate::model::{ClockOffset, Edit, Elements, Expiry, Key, Kind, Level, Timestamp};
+use crate::model::{ClockOffset, Edit, Elements, Expiry, Key, Kind, Timestamp};
 use crate::rdb::payload::{self, Invalid};
 use crate::store::{Collection, Entry, Fault, Stream, Value, View};
 
@@ -14,7 +14,7 @@ pub(crate) const COMMANDS: Family = Family::new("generic", &[
         .summary("Returns the value of a key as a payload for RESTORE").key(1, "RO access").run(dump),
     row("restore", -4, "key ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]", "2.6.0", "write denyoom keyspace dangerous")
         .summary("Creates a key from a payload of DUMP").adds("restore").key(1, "OW update").run(restore),
-]).needs(Level::TAGS);
+]);
 
 #[derive(Default)]
 struct Options {

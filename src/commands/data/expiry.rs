@@ -147,7 +147,7 @@ fn wish(request: &Request<'_>, unit: Unit, name: &str) -> Result<(i64, Condition
 
 fn set(request: &Request<'_>, plan: &mut Plan, unit: Unit, name: &str) -> Result<Option<Shape>, Failure> {
     let (millis, conditions) = wish(request, unit, name)?;
-    let Some(condition) = conditions.of_store().filter(|condition| condition.since() <= plan.level) else {
+    let Some(condition) = conditions.of_store() else {
         return Ok(None);
     };
     let key = request.key(1)?;

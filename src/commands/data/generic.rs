@@ -2,7 +2,7 @@
 
 use crate::commands::protocol::{Failure, Output, Request};
 use crate::commands::spec::{Family, Plan, Results, Shape, Spread, row};
-use crate::model::{Command, Condition, Key, Level, Outcome, Query};
+use crate::model::{Command, Condition, Key, Outcome, Query};
 use crate::store::View;
 
 #[rustfmt::skip]
@@ -14,7 +14,7 @@ pub(crate) const COMMANDS: Family = Family::new("generic", &[
     row("exists", -2, "key [key ...]", "1.0.0", "readonly fast keyspace")
         .summary("Counts the keys that exist").spread(Spread::Keys).keys(1, -1, 1, "RO").plan(exists),
     row("move", 3, "key db", "1.0.0", "write fast keyspace").summary("Moves a key to another database").adds("move_to").removes("move_from")
-        .key(1, "RW access update").needs(Level::TYPES).run(move_key),
+        .key(1, "RW access update").run(move_key),
     row("rename", 3, "key newkey", "1.0.0", "write keyspace")
         .summary("Renames a key").key(1, "RW access delete").key(2, "OW update").run(rename),
     row("renamenx", 3, "key newkey", "1.0.0", "write fast keyspace")

@@ -11,7 +11,7 @@ use super::keyed::sort_intset;
 use super::object::is_intset;
 use crate::commands::protocol::{Failure, Output, Request, float};
 use crate::commands::spec::{Family, finders, row};
-use crate::model::{Access, Database, Key, Kind, Level};
+use crate::model::{Access, Database, Key, Kind};
 use crate::store::{Collection, Fault, Value, View};
 
 #[rustfmt::skip]
@@ -20,7 +20,7 @@ pub(crate) const COMMANDS: Family = Family::new("generic", &[
         .summary("Sorts a list, set or sorted set, and returns or stores the result").adds("sortstore").other_keys(&["RO access", "OW update"]).find_keys(finders::sort).key(1, "RO access").run(|request, view, output| sort(request, view, output, true)),
     row("sort_ro", -2, "key [BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC | DESC] [ALPHA]", "7.0.0", "readonly movablekeys set sortedset list dangerous")
         .summary("Sorts a list, set or sorted set, and returns the result").other_keys(&["RO access"]).key(1, "RO access").run(|request, view, output| sort(request, view, output, false)),
-]).needs(Level::TYPES);
+]);
 
 /// The memory of each element that is sorted.
 const ELEMENT_BYTES: usize = 32;
@@ -72,7 +72,7 @@ impl<'a> Pattern<'a> {
         view.spend(
             LOOKUP_BYTES + ((prefix.len() + suffix.len() + field.map_or(0, <[u8]>::len)) / NAME_BYTES) as u64,
         )?;
-        let Ok(key) = Key::parse([prefix, element, suffix].concat()) else { return Ok(None) };
+        let Ok(key) = Key::new([prefix, element, suffix].concat()) else { return Ok(None) };
         let value = match (view.get_once(&key.in_database(database))?.map(|entry| entry.value), field) {
             (Some(Value::String(string)), None) => Some(string.to_vec()),
             (Some(Value::Collection(hash)), Some(field)) if hash.kind() == Kind::Hash => {

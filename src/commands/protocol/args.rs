@@ -82,7 +82,7 @@ fn hexadecimal(digits: &str, exponent: i32) -> Option<f64> {
 impl<'a> Request<'a> {
     /// The key at that position, in the request's database.
     pub(crate) fn key(&self, at: usize) -> Result<Key, Failure> {
-        match Key::parse(self.share(at)) {
+        match Key::new(self.share(at)) {
             Err(_) if self.takes_invalid_keys => {
                 Ok(Key::unchecked(self.share(at)).in_database(self.database))
             }

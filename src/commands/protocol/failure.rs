@@ -4,8 +4,7 @@ use std::borrow::Cow;
 
 use super::request::Request;
 use crate::model::code::Code;
-use crate::model::limits::key_too_large;
-use crate::model::{Denial, KeyError, Level, Outcome};
+use crate::model::{Denial, KeyError, Outcome};
 use crate::store::Fault;
 
 /// An error reply.
@@ -116,11 +115,6 @@ impl Failure {
         Failure::new(text)
     }
 
-    /// A command or an argument that the cluster's feature level does not have.
-    pub(crate) fn level(subject: &str) -> Failure {
-        Failure::with_code(Code::Conflict, format!("ERR {}", Level::TYPES.requirement(subject)))
-    }
-
     /// The text of the reply.
     pub(crate) fn text(&self) -> &str {
         &self.text
@@ -148,10 +142,7 @@ impl Failure {
 
 impl From<KeyError> for Failure {
     fn from(error: KeyError) -> Failure {
-        match error {
-            KeyError::TooLarge(length) => Failure::new(format!("ERR {}", key_too_large(length))),
-            KeyError::Empty => Failure::new(format!("ERR {error}")),
-        }
+        Failure::new(format!("ERR {error}"))
     }
 }
 
@@ -160,7 +151,6 @@ impl From<Fault> for Failure {
         match fault {
             Fault::WrongType => Failure::WRONG_TYPE,
             Fault::ValueTooLarge => Failure::TOO_LONG,
-            Fault::Level => Failure::level("a database other than 0"),
             Fault::Denied(Denial::Unauthenticated) => Failure::NO_LOGIN,
             Fault::Denied(Denial::Forbidden) => Failure::NO_ACCESS,
             Fault::TooMuchWork(bytes) => {

@@ -12,9 +12,7 @@ use std::iter::repeat_n;
 use std::vec;
 
 use crate::commands::protocol::{Failure, Output};
-use crate::model::{
-    Answer, Command, Condition, Feature, Found, Item, Level, Outcome, Query, StoreLimits, Timestamp,
-};
+use crate::model::{Answer, Command, Found, Item, Outcome, Query, StoreLimits, Timestamp};
 use crate::store::{Fault, View};
 
 /// Queries and commands of the store. Their times, and those of their results, are by the wall clock.
@@ -30,30 +28,17 @@ pub(crate) struct Plan {
     pub(crate) is_unit: bool,
     /// Longest value that the store takes.
     pub(crate) max_value_bytes: u64,
-    /// The level that the commands must keep to.
-    pub(crate) level: Level,
 }
 
 impl Plan {
     /// An empty plan.
-    pub(crate) fn new(max_value_bytes: u64, level: Level) -> Plan {
+    pub(crate) fn new(max_value_bytes: u64) -> Plan {
         Plan {
             queries: Vec::new(),
             before: Vec::new(),
             commands: Vec::new(),
             is_unit: false,
             max_value_bytes,
-            level,
-        }
-    }
-
-    /// Narrows `Always` or `Present`, so that a command leaves a collection alone.
-    pub(crate) fn on_string(&self, condition: Condition) -> Condition {
-        match condition {
-            _ if !self.level.has(Feature::Collections) => condition,
-            Condition::Always => Condition::AbsentOrString,
-            Condition::Present => Condition::String,
-            _ => condition,
         }
     }
 

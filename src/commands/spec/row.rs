@@ -10,7 +10,7 @@ use super::plan::{Plan, Shape};
 use super::wait::Wait;
 use crate::commands::leader::Leader;
 use crate::commands::protocol::{Failure, Output, Request};
-use crate::model::{Demand, Kind, Level};
+use crate::model::{Demand, Kind};
 use crate::store::View;
 
 /// Turns a request into queries and commands of the store. `None`: with these options the command needs its handler.
@@ -59,7 +59,6 @@ pub(crate) enum Spread {
 pub(crate) struct Family {
     group: &'static str,
     rows: &'static [Spec],
-    level: Level,
 }
 
 /// One command, or one subcommand.
@@ -77,8 +76,6 @@ pub(crate) struct Spec {
     pub(crate) group: &'static str,
     pub(crate) flags: Flags,
     pub(crate) summary: &'static str,
-    /// The lowest feature level that has it.
-    pub(crate) level: Level,
     keys: [Option<Keys>; 2],
     pub(crate) planner: Option<Planner>,
     pub(crate) handler: Option<Handler>,
@@ -130,7 +127,6 @@ pub(crate) const fn row(
         group: "",
         flags: Flags::parse(flags),
         summary: "",
-        level: Level::FIRST,
         keys: [None; 2],
         planner: None,
         handler: None,
@@ -151,26 +147,17 @@ pub(crate) const fn row(
 
 impl Family {
     pub(crate) const fn new(group: &'static str, rows: &'static [Spec]) -> Family {
-        Family { group, rows, level: Level::FIRST }
-    }
-
-    /// Sets the feature level that all its commands need.
-    pub(crate) const fn needs(self, level: Level) -> Family {
-        Family { level, ..self }
+        Family { group, rows }
     }
 
     pub(crate) fn specs(&self) -> impl Iterator<Item = Spec> {
-        self.rows.iter().map(|row| Spec { group: self.group, level: row.level.max(self.level), ..*row })
+        self.rows.iter().map(|row| Spec { group: self.group, ..*row })
     }
 }
 
 impl Spec {
     pub(crate) const fn summary(self, summary: &'static str) -> Spec {
         Spec { summary, ..self }
-    }
-
-    pub(crate) const fn needs(self, level: Level) -> Spec {
-        Spec { level, ..self }
     }
 
     /// Adds the key at a position.

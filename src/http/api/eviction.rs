@@ -20,7 +20,7 @@ impl Eviction {
     /// List eviction rules
     ///
     /// Returns the rules, and the keys, bytes and evictions of each class on all shards. Returns 503 while a shard is
-    /// down, and 409 if one of several shards is below feature level 6.
+    /// down, and 409 if one of several shards still runs the previous release at a lower feature level.
     ///
     /// ```sh
     /// curl -s http://127.0.0.1:8080/v1/eviction
@@ -38,7 +38,7 @@ impl Eviction {
     ///
     /// Sets or removes the rule for a database, a key prefix, both, all keys, or collections. The rule with the longest
     /// prefix applies to a key, and at equal length the rule with a database. Responds once every key has its class,
-    /// which can take a minute on a large store. The request is safe to repeat. Returns 409 below feature level 6.
+    /// which can take a minute on a large store. The request is safe to repeat. Returns 409 as the listing does.
     ///
     /// ```sh
     /// curl -s -X PUT -H 'Content-Type: application/json' -d '{"class": "never", "prefix": "queue:"}' \

@@ -198,8 +198,8 @@ impl Many {
     /// Blocking commands (`BLPOP`) and commands of the connection or the server (`MULTI`, `SELECT`, `INFO`) are
     /// rejected. Use `GET /v1/kv` instead of `SCAN` and `KEYS`.
     ///
-    /// An error reply becomes a problem document: `wrong-type`, `forbidden`, `out-of-memory`, `conflict` if the
-    /// feature level is too low, or else `invalid-argument` with the text of the reply.
+    /// An error reply becomes a problem document: `wrong-type`, `forbidden`, `out-of-memory`, `conflict`,
+    /// or else `invalid-argument` with the text of the reply.
     ///
     /// ```sh
     /// curl -s -H 'Content-Type: application/json' http://127.0.0.1:8080/v1/command \

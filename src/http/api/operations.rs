@@ -50,38 +50,38 @@ macro_rules! operations {
 operations! {
     /// Reads a value.
     GetKey, "getKey", false,
-        [InvalidArgument, Unauthenticated, KeyTooLarge, NotFound, PreconditionFailed, NotAcceptable, Conflict,
+        [InvalidArgument, Unauthenticated, NotFound, PreconditionFailed, NotAcceptable,
          WrongType, NoLeader, Overloaded, Unavailable];
     /// Reads the headers of a value.
     HeadKey, "headKey", false,
-        [InvalidArgument, Unauthenticated, KeyTooLarge, NotFound, PreconditionFailed, NotAcceptable, Conflict,
+        [InvalidArgument, Unauthenticated, NotFound, PreconditionFailed, NotAcceptable,
          WrongType, NoLeader, Overloaded, Unavailable];
     /// Writes a value.
     PutKey, "putKey", true,
-        [InvalidArgument, Unauthenticated, KeyTooLarge, PreconditionFailed, ValueTooLarge, UnsupportedMediaType,
-         RequestTimeout, NotAcceptable, OutOfMemory, OutOfDisk, Conflict, NoLeader, Overloaded, Unavailable,
+        [InvalidArgument, Unauthenticated, PreconditionFailed, ValueTooLarge, UnsupportedMediaType,
+         RequestTimeout, NotAcceptable, OutOfMemory, OutOfDisk, NoLeader, Overloaded, Unavailable,
          UnknownOutcome];
     /// Removes a key.
     DeleteKey, "deleteKey", true,
-        [InvalidArgument, Unauthenticated, KeyTooLarge, NotFound, PreconditionFailed, OutOfDisk, Conflict, NoLeader,
+        [InvalidArgument, Unauthenticated, NotFound, PreconditionFailed, OutOfDisk, NoLeader,
          Overloaded, Unavailable, UnknownOutcome];
     /// Says how long a key has left.
     GetKeyTtl, "getKeyTtl", false,
-        [InvalidArgument, Unauthenticated, KeyTooLarge, NotFound, PreconditionFailed, NotAcceptable, Conflict, NoLeader,
+        [InvalidArgument, Unauthenticated, NotFound, PreconditionFailed, NotAcceptable, NoLeader,
          Overloaded, Unavailable];
     /// Sets how long a key has left.
     PutKeyTtl, "putKeyTtl", true,
-        [InvalidArgument, Unauthenticated, KeyTooLarge, NotFound, PreconditionFailed, BodyTooLarge,
-         UnsupportedMediaType, RequestTimeout, NotAcceptable, OutOfDisk, Conflict, NoLeader, Overloaded, Unavailable,
+        [InvalidArgument, Unauthenticated, NotFound, PreconditionFailed, BodyTooLarge,
+         UnsupportedMediaType, RequestTimeout, NotAcceptable, OutOfDisk, NoLeader, Overloaded, Unavailable,
          UnknownOutcome];
     /// Removes a deadline.
     DeleteKeyTtl, "deleteKeyTtl", true,
-        [InvalidArgument, Unauthenticated, KeyTooLarge, NotFound, PreconditionFailed, NotAcceptable, OutOfDisk,
-         Conflict, NoLeader, Overloaded, Unavailable, UnknownOutcome];
+        [InvalidArgument, Unauthenticated, NotFound, PreconditionFailed, NotAcceptable, OutOfDisk,
+         NoLeader, Overloaded, Unavailable, UnknownOutcome];
     /// Adds to a number.
     IncrKey, "incrKey", true,
-        [InvalidArgument, Unauthenticated, KeyTooLarge, NotAnInteger, PreconditionFailed, BodyTooLarge,
-         UnsupportedMediaType, RequestTimeout, NotAcceptable, OutOfMemory, OutOfDisk, Conflict, WrongType, NoLeader,
+        [InvalidArgument, Unauthenticated, NotAnInteger, PreconditionFailed, BodyTooLarge,
+         UnsupportedMediaType, RequestTimeout, NotAcceptable, OutOfMemory, OutOfDisk, WrongType, NoLeader,
          Overloaded, Unavailable, UnknownOutcome];
     /// Reads a page of keys.
     ScanKeys, "scanKeys", false,
@@ -91,11 +91,11 @@ operations! {
         [InvalidArgument, Unauthenticated, NotAcceptable, Conflict, NoLeader, Overloaded, Unavailable];
     /// Streams changes.
     WatchChanges, "watch", false,
-        [InvalidArgument, Unauthenticated, KeyTooLarge, NotAcceptable, Compacted, Conflict, NoLeader, Overloaded,
+        [InvalidArgument, Unauthenticated, NotAcceptable, Compacted, NoLeader, Overloaded,
          Unavailable];
     /// Reads a page of changes.
     GetChanges, "getChanges", false,
-        [InvalidArgument, Unauthenticated, KeyTooLarge, NotAcceptable, Compacted, Conflict, NoLeader, Overloaded,
+        [InvalidArgument, Unauthenticated, NotAcceptable, Compacted, NoLeader, Overloaded,
          Unavailable];
     /// Deletes the keys with a prefix.
     PrefixDelete, "prefixDelete", true,
@@ -103,12 +103,12 @@ operations! {
          Conflict, NoLeader, Overloaded, Unavailable, UnknownOutcome];
     /// Removes every key.
     ClearKeys, "clearKeys", true,
-        [InvalidArgument, Unauthenticated, NotAcceptable, OutOfDisk, Conflict, NoLeader, Overloaded, Unavailable,
+        [InvalidArgument, Unauthenticated, NotAcceptable, OutOfDisk, NoLeader, Overloaded, Unavailable,
          UnknownOutcome];
     /// Does several steps or none.
     Batch, "batch", true,
         [InvalidArgument, Unauthenticated, KeyTooLarge, ValueTooLarge, BodyTooLarge, NotAnInteger, PreconditionFailed,
-         UnsupportedMediaType, RequestTimeout, NotAcceptable, OutOfMemory, OutOfDisk, Conflict, WrongType, CrossSlot,
+         UnsupportedMediaType, RequestTimeout, NotAcceptable, OutOfMemory, OutOfDisk, WrongType, CrossSlot,
          NoLeader, Overloaded, Unavailable, UnknownOutcome];
     /// Runs a Redis command.
     RunCommand, "runCommand", true,
@@ -204,7 +204,7 @@ operations! {
     GetSettings, "getSettings", false, [InvalidArgument, Unauthenticated, NotAcceptable, NoLeader, Overloaded, Unavailable];
     /// Changes settings of the cluster.
     PutSettings, "putSettings", true,
-        [InvalidArgument, Unauthenticated, Conflict, BodyTooLarge, UnsupportedMediaType, RequestTimeout, NotAcceptable, OutOfDisk, NoLeader,
+        [InvalidArgument, Unauthenticated, BodyTooLarge, UnsupportedMediaType, RequestTimeout, NotAcceptable, OutOfDisk, NoLeader,
          Overloaded, Unavailable, UnknownOutcome];
     /// Reads the level.
     GetLevel, "getLevel", false, [InvalidArgument, Unauthenticated, NotAcceptable, Unavailable];

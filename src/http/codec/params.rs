@@ -73,7 +73,7 @@ pub(crate) fn key(segment: &str) -> Result<Key, Refusal> {
     let bytes = percent::decode(segment).ok_or_else(|| {
         Refusal::invalid("invalid percent-encoding in the key: % must be followed by two hex digits")
     })?;
-    Ok(Key::parse(bytes).map_err(crate::service::Error::from)?)
+    Ok(Key::new(bytes).map_err(crate::service::Error::from)?)
 }
 
 /// `database` of an operation on keys.

@@ -250,7 +250,7 @@ fn condition(if_version: Option<u64>) -> Condition {
 }
 
 fn key(text: Option<Text>, bytes: Option<Base64<Vec<u8>>>) -> Result<Key, Refusal> {
-    Ok(Key::parse(one_of("key", text, bytes)?).map_err(crate::service::Error::from)?)
+    Ok(Key::new(one_of("key", text, bytes)?).map_err(crate::service::Error::from)?)
 }
 
 fn one_of(name: &str, text: Option<Text>, bytes: Option<Base64<Vec<u8>>>) -> Result<Bytes, Refusal> {

@@ -173,7 +173,7 @@ impl Parameter for WatchedKey {
     }
 
     fn parse(request: &Request, name: &str) -> Result<WatchedKey, Refusal> {
-        Ok(WatchedKey(query_bytes(request, name)?.map(Key::parse).transpose().map_err(Error::from)?))
+        Ok(WatchedKey(query_bytes(request, name)?.map(Key::new).transpose().map_err(Error::from)?))
     }
 }
 

@@ -17,7 +17,7 @@ use crate::commands::Failure;
 use crate::http::api::{Api, api, operations};
 use crate::http::codec::{EVENTS, JSON, PROBLEM, TEXT, problem, status};
 use crate::http::documents::MAX_BATCH_BYTES;
-use crate::model::{Level, Reason, Timestamp, Version};
+use crate::model::{Reason, Timestamp, Version};
 use crate::service::{Code, Consistency, Error, Gone, Removal};
 
 /// The description at the head of the document. It is short, so that the first screen of the page shows operations.
@@ -146,7 +146,7 @@ fn described(response: &Value, schemas: &Value) -> Value {
 fn example(code: Code, writes: bool, is_of_keys: bool) -> Value {
     let error = match code {
         Code::Conflict if is_of_keys => {
-            Some(Error::Conflict(Level::TYPES.requirement("a database other than 0").into()))
+            Some(Error::Conflict("hash slots have moved between shards: start the scan again".into()))
         }
         code => sample(code),
     };

@@ -19,8 +19,8 @@ use crate::http::Hosts;
 use crate::http::api::operations;
 use crate::http::codec::status;
 use crate::http::server::Router;
-use crate::model::{Eviction, Level, Permissions, Principal, Settings};
-use crate::raft::{Node, Options};
+use crate::model::{Eviction, Permissions, Principal, Settings};
+use crate::raft::Node;
 use crate::service::{self, AccountsConfig, Code, Consistency, Gate, Kv, NewToken, NewUser};
 
 /// Codes that are not caused here, and why.
@@ -48,19 +48,20 @@ const ELSEWHERE_OF: &[(&str, Code, &str)] = &[
     ),
     ("putLogLevel", Code::Overloaded, "as all bodies"),
     ("stop", Code::Conflict, "it takes several members: tests/cluster/membership.rs"),
-    ("putSettings", Code::Conflict, "it takes a cluster at level 1: tests/cluster/levels.rs"),
-    ("login", Code::Conflict, "likewise"),
+    ("createToken", Code::Conflict, "it takes as many tokens as there can be"),
+    ("login", Code::Conflict, "it takes a change of the account during the request"),
     ("changePassword", Code::Conflict, "likewise"),
     ("deleteSession", Code::Conflict, "likewise"),
     ("deleteToken", Code::Conflict, "likewise"),
-    ("createToken", Code::Conflict, "likewise, or as many tokens as there can be"),
+    ("scanKeys", Code::Conflict, "it takes hash slots that move between two pages"),
+    ("getAnalysis", Code::Conflict, "likewise"),
+    ("prefixDelete", Code::Conflict, "likewise"),
+    ("runCommand", Code::Conflict, "it takes SWAPDB with a second shard"),
     ("rebalance", Code::Conflict, "it takes a running move: tests/cluster/shard_commands.rs"),
     ("addShard", Code::OutOfDisk, "it takes a second shard; the catalog is written as putSettings writes"),
-    (
-        "getEviction",
-        Code::Conflict,
-        "it takes a second shard below level 6; putEvictionRule makes the same check",
-    ),
+    ("getEviction", Code::Conflict, "it takes a second shard below the floor"),
+    ("putEvictionRule", Code::Conflict, "likewise"),
+    ("placeKeys", Code::Conflict, "likewise, or a running move"),
     ("getBackup", Code::OutOfDisk, "it takes a second shard whose version streams no backup from memory"),
     ("clearKeys", Code::OutOfDisk, "it takes the whole share of flushes: tests/storage/raft/trouble.rs"),
     ("placeKeys", Code::OutOfDisk, "as addShard"),
@@ -200,8 +201,6 @@ struct Stage {
     /// The same server, with requests that show no credentials.
     unknown: TestClient<Router>,
     starting: TestClient<Router>,
-    /// The feature level has no databases.
-    older: TestClient<Router>,
     /// No room in the store.
     full: TestClient<Router>,
     /// No room on the disk.
@@ -246,11 +245,6 @@ impl Stage {
         put(&serving, "k", "text").await;
         let hash = Asked::of("runCommand").body(r#"{"command":["HSET","hash","f","v"]}"#);
         send(&serving, hash, false).await.assert_status_is_ok();
-        let options =
-            Options { max_level: Level(3), ..options(Settings::default(), Arc::new(Faulty::new())) };
-        let gate = Arc::new(Gate::new());
-        gate.open(Kv::new(Node::open(options).await.expect("a node"), service::Config::default(), None));
-        let older = client(gate);
         let limited = Settings { max_bytes: 400, eviction: Eviction::NoEviction, ..Settings::default() };
         let (full, _) = router(limited, Faulty::new()).await;
         put(&full, "k", &"v".repeat(300)).await;
@@ -263,16 +257,7 @@ impl Stage {
         put(&no_disk, "k", "1").await;
         disk.set_capacity(Some(0));
         fill(&no_disk, &full_node).await;
-        Stage {
-            serving,
-            guarded,
-            unknown,
-            starting: client(Arc::new(Gate::new())),
-            older,
-            full,
-            no_disk,
-            node,
-        }
+        Stage { serving, guarded, unknown, starting: client(Arc::new(Gate::new())), full, no_disk, node }
     }
 
     /// The server and the request that cause `code`.
@@ -284,19 +269,14 @@ impl Stage {
                 let path = format!("{}{}nonsense=1", asked.path, joined(&asked));
                 (&self.serving, asked.path(path))
             }
-            Code::KeyTooLarge if id == "batch" => {
-                let key = "k".repeat(4_097);
-                (&self.older, asked.body(format!(r#"{{"steps":[{{"op":"get","key":"{key}"}}]}}"#)))
-            }
-            Code::KeyTooLarge if matches!(id, "watch" | "getChanges") => {
-                let path = format!("{}?key={}", asked.path, "k".repeat(4_097));
-                (&self.older, asked.path(path))
+            Code::KeyTooLarge => {
+                let key = "k".repeat(70_000);
+                (&self.serving, asked.body(format!(r#"{{"steps":[{{"op":"get","key":"{key}"}}]}}"#)))
             }
             Code::Compacted => {
                 let path = format!("{}?after={:x}-1-0", asked.path, u128::MAX);
                 (&self.serving, asked.path(path))
             }
-            Code::KeyTooLarge => (&self.older, asked.key(&"k".repeat(4_097))),
             Code::Unauthenticated if id == "login" => {
                 (&self.unknown, asked.body(r#"{"name":"ada","password":"wrong"}"#))
             }
@@ -350,16 +330,6 @@ impl Stage {
                 (&self.serving, asked.body(r#"{"command":["GET","hash"]}"#))
             }
             Code::WrongType => (&self.serving, asked.key("hash")),
-            Code::Conflict if id == "runCommand" => (&self.older, asked.body(r#"{"command":["HLEN","k"]}"#)),
-            Code::Conflict
-                if ["/v1/kv", "/v1/batch", "/v1/watch", "/v1/changes", "/v1/prefix", "/v1/analysis"]
-                    .iter()
-                    .any(|path| asked.path.starts_with(path)) =>
-            {
-                let path = format!("{}{}database=1", asked.path, joined(&asked));
-                (&self.older, asked.path(path))
-            }
-            Code::Conflict if matches!(id, "placeKeys" | "putEvictionRule") => (&self.older, asked),
             Code::OutOfMemory => (&self.full, asked),
             Code::OutOfDisk => (&self.no_disk, asked),
             // No server here has Redis sessions, and a starting one would make the request wait.

@@ -116,7 +116,7 @@ impl Store {
         Ok(())
     }
 
-    /// Makes a full target reject the writes of this connection. Below feature level 6 it cannot.
+    /// Makes a full target reject the writes of this connection. It cannot while a shard does not respond.
     pub(crate) fn forbid_evictions(&mut self) -> Result<(), Error> {
         self.may_evict = self.link.pipeline(&[cmd("CLIENT").arg("EVICTION").arg("NONE").take()])?[0].is_err();
         Ok(())

@@ -114,7 +114,7 @@ impl Old<'_> {
     pub(super) fn candidate(&self, slot: Slot) -> Candidate {
         let find = || {
             let (database, _) = Database::locate(slot)?;
-            let key = Key::parse(self.store.entry(slot)?.key.to_vec()).ok()?.in_database(database);
+            let key = Key::new(self.store.entry(slot)?.key.to_vec()).ok()?.in_database(database);
             Some((self.store.fetch(&key)?.entry, key))
         };
         let (entry, key) = find().expect("the old store does not change");

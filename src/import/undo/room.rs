@@ -9,7 +9,7 @@ use std::hash::BuildHasher;
 use super::copies::is_copy;
 use super::socket::{BATCH_KEYS, Mode, Scan, Socket, retry};
 use super::space::Space;
-use crate::client::{Value, cmd};
+use crate::client::cmd;
 use crate::commands::VictimRequest;
 use crate::import::error::Error;
 use crate::import::server::link::{count, tuple};
@@ -192,11 +192,6 @@ fn ask(socket: &mut Socket, request: VictimRequest, mut keys: Vec<Key>) -> Resul
         let commands = Vec::from_iter(batch.iter().map(command));
         for (key, reply) in batch.iter().zip(retry(|| socket.call(Mode::of(batch[0].database()), &commands))?)
         {
-            if matches!(&reply, Value::Error(text) if text.starts_with("ERR syntax")) {
-                return Err(Error::Rejected(
-                    "--evict: the leader runs an earlier version; finish the upgrade, or use that version's undo".to_owned(),
-                ));
-            }
             if let [Some(recency), Some(bytes)] = tuple(reply).each_ref().map(count) {
                 victims.push(Victim { key: key.clone(), recency, bytes });
             }

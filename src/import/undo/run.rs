@@ -50,10 +50,8 @@ impl<'a> Undo<'a> {
         let request = [cmd("INFO").arg("placement").take()];
         let info =
             Info::parse(&text(retry(|| socket.require(Mode::of(Database::DEFAULT), &request))?.remove(0)));
-        // A node of an earlier version does not report its rules.
-        let rules = from_hex(info.text("eviction_rules"))
-            .and_then(|bytes| EvictionRules::decode(&bytes))
-            .unwrap_or_else(|| store.registry().eviction_rules().clone());
+        let rules = from_hex(info.text("eviction_rules")).and_then(|bytes| EvictionRules::decode(&bytes));
+        let rules = rules.ok_or_else(|| Error::Rejected("the node reports no eviction rules".to_owned()))?;
         let room = options.evicts.then(|| Room::new(options.space));
         let old = Old { store, options, rules };
         Ok(Undo {

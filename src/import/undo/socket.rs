@@ -115,7 +115,7 @@ impl Scan {
         let [cursor, names] = tuple(retry(|| socket.require(Mode::of(database), &request))?.remove(0));
         self.cursor = text(cursor);
         self.database += usize::from(self.cursor == "0");
-        Ok(Some(words(names).into_iter().flat_map(Key::parse).map(|key| key.in_database(database)).collect()))
+        Ok(Some(words(names).into_iter().flat_map(Key::new).map(|key| key.in_database(database)).collect()))
     }
 }
 

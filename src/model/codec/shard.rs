@@ -36,8 +36,9 @@ use bytes::Bytes;
 use super::accounts::{AccountRecord, decode_account, encode_account};
 use super::decode::{DecodeError, Reader, unknown};
 use super::encode::Writer;
+use crate::model::Level;
 use crate::model::database::{Database, Kind};
-use crate::model::ids::{Level, Slot, Version};
+use crate::model::ids::{Slot, Version};
 use crate::model::registry::RegistryChange;
 use crate::model::shard::{
     AccountsCopy, Address, Attempt, Catalog, HashSlot, Import, Imported, Move, Operation, Phase, Placement,

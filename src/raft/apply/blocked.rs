@@ -105,7 +105,7 @@ impl Blocked {
             return lines.values().flat_map(BTreeMap::values).for_each(Line::wake);
         }
         for header in events.headers().iter().filter(|header| header.kind != Kind::String) {
-            let Ok(key) = Key::parse(events.shared_key(header)) else { continue };
+            let Ok(key) = Key::new(events.shared_key(header)) else { continue };
             let lanes = lines.get(&(key.in_database(header.database), header.kind));
             lanes.into_iter().flat_map(BTreeMap::values).for_each(Line::wake_for_change);
         }
@@ -128,7 +128,7 @@ impl Waiter {
         let lines = blocked.lines.lock();
         let place = |(key, demand): (Key, Demand)| {
             // A copy, because a line may outlive the request that it would keep in memory.
-            let key = (Key::parse(key.as_bytes().to_vec()).ok()?.in_database(key.database()), demand.kind());
+            let key = (Key::new(key.as_bytes().to_vec()).ok()?.in_database(key.database()), demand.kind());
             let lane = match &demand {
                 Demand::Elements(_) => Lane::Common,
                 Demand::After(_) => Lane::Own(ticket),

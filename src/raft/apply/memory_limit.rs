@@ -14,7 +14,7 @@ use parking_lot::Mutex;
 use tokio::time::{sleep, timeout};
 
 use super::replica::Replica;
-use crate::model::{Answer, Ceiling, Class, Command, Feature, Kind, Operation, Query, Transaction, User};
+use crate::model::{Answer, Ceiling, Class, Command, Kind, Operation, Query, Transaction, User};
 use crate::sizing::{Capacity, Estimate, MemoryUse, Sizing};
 use crate::store::{Store, cost};
 
@@ -148,12 +148,7 @@ impl MemoryLimit {
     /// Takes the estimates for the lowest limit, and for the one that kills. Only that one may cost `last` keys.
     fn set_estimate(&self, lowest: Estimate, hard: Estimate, sizing: &Sizing) {
         let hard_max_bytes = Capacity::max_bytes(&sizing.hard().unwrap_or(*sizing));
-        // Below that level, there is only one ceiling for all classes.
-        let bytes = match !self.replica.level().has(Feature::LastResort) {
-            true => hard.bytes.min(hard_max_bytes),
-            false => lowest.bytes.min(Capacity::max_bytes(sizing)),
-        };
-        self.capacity_bytes.store(bytes, Relaxed);
+        self.capacity_bytes.store(lowest.bytes.min(Capacity::max_bytes(sizing)), Relaxed);
         self.sole_capacity_bytes.store(hard.sole_bytes.min(hard_max_bytes), Relaxed);
     }
 
@@ -199,9 +194,6 @@ impl MemoryLimit {
 
     /// The size at which `last` keys go, given the ceiling for normal keys.
     fn last_ceiling_bytes(&self, ceiling_bytes: u64) -> u64 {
-        if !self.replica.level().has(Feature::LastResort) {
-            return ceiling_bytes;
-        }
         let own = self.estimate();
         let majority_bytes =
             self.peers.lock().as_deref().map_or(u64::MAX, |peers| majority_bytes(own, peers));
@@ -242,9 +234,6 @@ impl MemoryLimit {
         let bytes = self.ceiling_bytes().filter(|ceiling| self.replica.readings.bytes() > *ceiling)?;
         let last_bytes = self.last_ceiling_bytes(bytes);
         let store = self.replica.read();
-        if !self.replica.level().has(Feature::LastResort) {
-            return store.has_victims(Class::Last).then_some(Operation::Evict { max_bytes: below(bytes) });
-        }
         let highest = if store.kept_bytes(Class::Normal) > last_bytes { Class::Last } else { Class::Normal };
         let last_bytes = if highest == Class::Last { below(last_bytes) } else { u64::MAX };
         store
@@ -370,9 +359,6 @@ impl MemoryLimit {
 
     /// The highest class of keys that these commands may displace.
     fn highest_victim_class<'a>(&self, mut commands: impl Iterator<Item = &'a Command>) -> Class {
-        if !self.replica.level().has(Feature::LastResort) {
-            return Class::Last;
-        }
         if !self.effective_limits().is_none_or(Ceiling::lets_last_keys_go) {
             return Class::Normal;
         }

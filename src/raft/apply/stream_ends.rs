@@ -70,7 +70,7 @@ impl StreamEnds {
             return marks.iter_mut().for_each(|((key, _), mark)| mark.follow(key, &store));
         }
         for header in events.headers() {
-            let Ok(key) = Key::parse(events.shared_key(header)) else { continue };
+            let Ok(key) = Key::new(events.shared_key(header)) else { continue };
             let key = key.in_database(header.database);
             let readers = marks.range_mut((key.clone(), 0)..=(key, u64::MAX));
             readers.for_each(|((key, _), mark)| mark.follow(key, &store));

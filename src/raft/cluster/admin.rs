@@ -56,7 +56,7 @@ impl Members {
                     let left = deadline.saturating_duration_since(Instant::now());
                     let ask = AdminRequest { task: Some(task.clone()), left_ms: left.as_millis() as u64 };
                     match handle.call(PeerRequest::AdminRequest(ask), left + ANSWER_GRACE).await {
-                        Ok(PeerResponse::AdminReply(answer)) => outcome(answer),
+                        Ok(PeerResponse::AdminReply(answer)) => admin_outcome(answer),
                         Ok(_) => Err(ClusterError::Unknown("unexpected response from the leader".into())),
                         Err(CallError::Unsent(_) | CallError::Refused(_)) => Err(ClusterError::NoLeader),
                         Err(CallError::Lost(why)) => Err(ClusterError::Unknown(why)),
@@ -334,7 +334,7 @@ impl Members {
                 None => return Err(ClusterError::Unreachable(refused("does not respond"))),
                 Some(known) if known < level => {
                     return Err(ClusterError::Refused(refused(&format!(
-                        "supports feature levels up to {known}"
+                        "supports feature levels up to {known} (by its version or its cluster.max_level)"
                     ))));
                 }
                 Some(_) => {}
@@ -421,7 +421,7 @@ fn answer(done: Result<u64, ClusterError>) -> AdminReply {
     AdminReply { code, reason, node, unreachable }
 }
 
-fn outcome(answer: AdminReply) -> Result<u64, ClusterError> {
+pub(crate) fn admin_outcome(answer: AdminReply) -> Result<u64, ClusterError> {
     match answer.code {
         DONE => Ok(answer.node),
         NO_SUCH_MEMBER => Err(ClusterError::NoSuchMember),

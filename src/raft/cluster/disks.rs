@@ -132,7 +132,7 @@ impl Members {
     async fn fast_voter(&self) -> Option<u64> {
         let effective = self.effective().await.ok()?;
         let metrics = self.raft.metrics().borrow_watched().clone();
-        // Reports come with heartbeats. A member of an older version misses those on a slow disk, and stays present.
+        // Reports come with heartbeats. A member that misses those may still be present.
         let reporting = self.leader.roster.followers(metrics.current_term, PRESENCE_TIMEOUT);
         let speed = |node: u64| {
             let report = self.leader.roster.report(node).filter(|_| reporting.contains(&node))?;

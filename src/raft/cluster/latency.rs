@@ -34,7 +34,6 @@ pub(crate) struct Latency {
     pub(crate) is_slow: bool,
     /// Names what needs attention, such as a slow disk or link.
     pub(crate) warning: Option<String>,
-    /// Members before version 0.5 report neither their version nor their memory.
     pub(crate) version: Option<String>,
     pub(crate) resident_bytes: Option<u64>,
 }

@@ -18,7 +18,7 @@ mod stats;
 mod stop_grants;
 mod sync_latency;
 
-pub(crate) use admin::{TRANSFER_TIMEOUT, matched};
+pub(crate) use admin::{TRANSFER_TIMEOUT, admin_outcome, matched};
 pub(crate) use disks::VoterDisks;
 pub(crate) use latency::{Latencies, Latency, NOT_APPLIED};
 pub(crate) use membership::{Members, MembersConfig, elected_term};

@@ -1,8 +1,7 @@
 //! Members exchange their addresses for Redis clients.
 //!
 //! An address changes only with a restart. So each process greets every other member once: the request carries its
-//! own address, and the response carries the member's. This needs no leader, and nothing is stored on disk. A member
-//! of an older version ignores the field and announces no address.
+//! own address, and the response carries the member's. This needs no leader, and nothing is stored on disk.
 
 use std::collections::BTreeSet;
 

@@ -1,7 +1,6 @@
 //! Members ask each other for their stats.
 //!
-//! Raft only carries the samples: the service layer produces and decodes them. No leader is needed. A member of an
-//! older version rejects the request, and counts as not responding.
+//! Raft only carries the samples: the service layer produces and decodes them. No leader is needed.
 
 use tokio::time::Duration;
 

@@ -216,14 +216,11 @@ fn urgency(payload: &Bytes) -> Urgency {
     if entry_codec::is_of_raft(payload) {
         return Urgency::Needed;
     }
-    let adds_no_data = codec::decode_any(payload).is_ok_and(|(entry, round)| {
-        let of_round = round.map(|round| WriteKind::of_mutations(&round.mutations));
-        entry
-            .transactions
-            .iter()
-            .map(WriteKind::of_transaction)
-            .chain(of_round)
-            .all(|kind| kind < WriteKind::Other)
-    });
-    if adds_no_data { Urgency::Removal } else { Urgency::Ordinary }
+    let Ok((entry, round)) = codec::decode_any(payload) else { return Urgency::Ordinary };
+    let of_round = round.map(|round| WriteKind::of_mutations(&round.mutations));
+    match entry.transactions.iter().map(WriteKind::of_transaction).chain(of_round).max() {
+        Some(WriteKind::Raise) => Urgency::Needed,
+        Some(WriteKind::Other) => Urgency::Ordinary,
+        _ => Urgency::Removal,
+    }
 }

@@ -60,7 +60,7 @@ impl Dumps<'_> {
     }
 
     /// Prepares the last dump of a node that is about to close: no snapshot delays it. A node without peers also stops
-    /// its own entries, because version 0.4 would take the expiry of a hash field for a write after the dump.
+    /// its own entries, so that the dump has its last state.
     pub(crate) async fn prepare_last_dump(self) {
         self.group.snapshots.stop();
         if self.group.leader.membership().nodes().count() == 1 {

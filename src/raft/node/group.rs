@@ -74,6 +74,8 @@ pub(super) struct Group {
     /// The same for batches of commands.
     pub(super) batch_forwarder: Forwarder<Arc<Batch>>,
     pub(super) leadership: Leadership,
+    /// Why the leader has not raised the level to the floor.
+    pub(super) floor_obstacle: Mutex<Option<String>>,
     pub(super) leader: Arc<LeaderTracker>,
     pub(super) barrier: Arc<ReadBarrier>,
     pub(super) read_lease: ReadLease,
@@ -150,6 +152,7 @@ impl Group {
             touches,
             batcher,
             leadership,
+            floor_obstacle: Mutex::default(),
             contact: Contact::new(Arc::clone(&leader)),
             log_lag: Lag::new(MAX_LOG_LAG),
             store_lag: Lag::new(MAX_STORE_LAG),

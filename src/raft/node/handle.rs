@@ -398,7 +398,7 @@ impl Node {
             }
             Err(_) => tracing::info!("this node did not transfer leadership in time before stopping"),
         }
-        // The next leader commits the entries in flight. Below feature level 5, only this node can tell their senders.
+        // The next leader commits the entries in flight. Their senders need not settle them if this node responds.
         while self.group.batcher.pending() > 0 && Instant::now() < deadline {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }

@@ -2,7 +2,8 @@
 //!
 //! A new leader first applies an entry of its own term. By then it has applied everything that was ever
 //! acknowledged. Only then does it set cluster time, at or after the time of the last entry, and take
-//! transactions. If the cluster has no settings yet, the leader writes them before any other transaction.
+//! transactions. Before any other transaction, it writes the settings of a new cluster, or raises older data to the
+//! [floor](super::floor).
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -13,7 +14,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::core::Core;
 use super::host::Host;
-use crate::model::{Command, Level, Operation, Policy, Principal, RegistryChange, Settings, Transaction};
+use crate::model::{Command, Level, Operation, Principal, Settings, Transaction};
 use crate::raft::apply::{Raft, Replica};
 use crate::raft::cluster::{VoterDisks, elected_term};
 use crate::raft::log::HardState;
@@ -28,7 +29,7 @@ use crate::system::random_id;
 /// After this time without its first entry, a leader tells its followers that it cannot serve.
 const FIRST_ENTRY_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// How long one attempt to write the settings of a new cluster may take.
+/// How long one attempt to write the settings of a new cluster, or the raise, may take.
 const SEED_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Delay between two such attempts.
@@ -140,26 +141,22 @@ impl Leadership {
             tracing::info!(term, at_ms = self.time.now().0, "this node leads");
         }
         self.batcher.seed(term);
-        let has_ignored_seeds = self.extras.registry.iter().any(|change| !self.can_seed(change));
-        if has_ignored_seeds && !self.replica.read().is_initialized() {
-            tracing::warn!(
-                feature_level = self.first_level.0,
-                "settings are ignored at this feature level: store.eviction_rules and store.redeliver_pops need 6, \
-                 store.redeliver_prefixes needs 7, and store.announce_cluster needs 8"
-            );
-        }
-        while !self.replica.read().is_initialized() {
-            let transaction = self.seed_transaction();
+        let older = Some(self.replica.level()).filter(|level| *level < Level::FLOOR && self.is_initialized());
+        while let Some(transaction) = self.seed_transaction() {
             let deadline = Instant::now() + SEED_TIMEOUT;
             match self.batcher.write(Arc::new(transaction), Vec::new(), &WriteOptions::until(deadline)).await
             {
-                Ok(_) => self.unseeded.send_replace(None),
+                Ok(_) => _ = self.unseeded.send_replace(None),
                 Err(error) => {
-                    self.unseeded.send_replace(Some(error));
+                    // Older data may have to free space first.
+                    let may_pass = older.is_some() && !self.batcher.disks.is_out_of_disk();
+                    self.unseeded.send_replace((!may_pass).then_some(error));
                     sleep(SEED_RETRY_DELAY).await;
-                    None
                 }
-            };
+            }
+        }
+        if let Some(from) = older {
+            tracing::warn!(%from, to = %Level::FLOOR, "{}", Level::RAISED_TO_FLOOR);
         }
         // The voters have reported whether their disks are full. A leader proposes nothing that no quorum
         // could store.
@@ -170,32 +167,28 @@ impl Leadership {
         Ok(())
     }
 
-    /// The next step toward the first settings and the first level.
-    fn seed_transaction(&self) -> Transaction {
-        let known = [self.extras.policy, self.extras.policy.base().into()]
-            .into_iter()
-            .find(|policy| policy.since() <= self.first_level);
-        let policy = known.unwrap_or(Policy::Lru);
-        let raise = Command::Raise(self.first_level);
-        let mut transaction = Transaction { principal: Principal::Node, ..Transaction::single(raise) };
-        let registry = self.extras.registry.iter().filter(|change| self.can_seed(change));
-        let changes: Vec<Command> = policy
-            .refinement()
-            .into_iter()
-            .chain(registry.map(|change| Operation::Registry(change.clone()).into()))
-            .collect();
+    fn is_initialized(&self) -> bool {
+        self.replica.read().is_initialized()
+    }
+
+    /// The next step toward the first settings and the floor, if one is left.
+    fn seed_transaction(&self) -> Option<Transaction> {
+        let raise =
+            |level| Transaction { principal: Principal::Node, ..Transaction::single(Command::Raise(level)) };
+        if self.is_initialized() {
+            return (self.replica.level() < Level::FLOOR).then(|| raise(Level::FLOOR));
+        }
+        let mut transaction = raise(self.first_level);
+        let policy = self.extras.policy;
+        let registry = self.extras.registry.iter().map(|change| Operation::Registry(change.clone()).into());
+        let changes: Vec<Command> = policy.refinement().into_iter().chain(registry).collect();
         // An entry has the level of the store before it, and a lower level has no encoding for these changes.
         if changes.is_empty() || self.replica.level() >= self.first_level {
-            let max_value_bytes = self.seed.max_value_bytes.min(self.first_level.max_value_bytes());
-            let settings = Settings { eviction: policy.base(), max_value_bytes, ..self.seed };
+            let settings = Settings { eviction: policy.base(), ..self.seed };
             transaction.commands.insert(0, Command::Initialize { hash_seed: random_id(), settings });
             transaction.commands.extend(changes);
         }
-        transaction
-    }
-
-    fn can_seed(&self, change: &RegistryChange) -> bool {
-        self.first_level >= change.seed_level()
+        Some(transaction)
     }
 
     /// The voters of the membership in force.

@@ -20,6 +20,7 @@ mod disk_relief;
 mod dumps;
 mod elections;
 mod feed;
+mod floor;
 mod group;
 mod handle;
 mod health;

@@ -83,6 +83,7 @@ impl Group {
             self.spawn("raft-sole", |group| async move { sole.run(group.host.tasks.stopped()).await });
         }
         self.spawn("raft-lead", |group| async move { group.until_stopped(group.leadership.run()).await });
+        self.spawn("raft-floor", |group| async move { group.until_stopped(group.reach_floor()).await });
         self.spawn("raft-forwarder", |group| async move { group.until_stopped(group.forwarder.run()).await });
         self.spawn("raft-batch-forwarder", |group| async move {
             group.until_stopped(group.batch_forwarder.run()).await

@@ -49,6 +49,7 @@ impl Node {
             ready: self.group.has_leader()
                 && !self.group.leader.is_blocked()
                 && has_data
+                && self.level() >= Level::FLOOR
                 // The entry that admits a node may be the last that it gets. Only then does it know its namesake.
                 && self.group.leader.membership().get_node(&self.host.identity.node).is_some()
                 && !self.awaits_replacement()

@@ -11,8 +11,7 @@
 //! * A write is sent again only if its last attempt will never be applied.
 //! * The write of another shard has one attempt, with that shard's tag. Its sender settles it at any member.
 //! * No attempt starts after the deadline, or after a wait for a leader during which the client has gone.
-//!
-//! Below feature level 5 there are no tags, so a lost response leaves the outcome unknown.
+//! * No attempt starts below the [floor](super::floor).
 
 use std::future::pending;
 use std::pin::{Pin, pin};
@@ -26,7 +25,7 @@ use super::handle::Node;
 use crate::boxed::boxed;
 use crate::commands::{Batch, Replies};
 use crate::model::limits::MAX_ROUND_BYTES;
-use crate::model::{Feature, Fence, Query, Tag, Transaction};
+use crate::model::{Fence, Level, Query, Tag, Transaction};
 use crate::raft::apply::{Settlement, Tagged};
 use crate::raft::peer::message::{Notes, PeerRequest, decode_replies};
 use crate::raft::proposal::WriteOptions;
@@ -100,7 +99,7 @@ impl Writes<'_> {
         boxed(self.at_leader(&reads, options, attempt)).await
     }
 
-    /// Runs a batch in a round of the leader. Needs [`Feature::Rounds`].
+    /// Runs a batch in a round of the leader.
     ///
     /// # Errors
     /// As [`Node::write`].
@@ -176,6 +175,9 @@ impl Writes<'_> {
             if self.group.host.is_ending() || replica.diverged.load(Ordering::Relaxed) {
                 return Err(WriteError::Unavailable);
             }
+            if replica.level() < Level::FLOOR {
+                boxed(self.wait_for_floor(options, wait_until)).await?;
+            }
             if let Some(tag) = options.tag {
                 let response = attempt(leader.route().ok_or(WriteError::NoLeader)?, Some(tag));
                 return Box::pin(self.relay(tag, failover_deadline, response)).await;
@@ -184,8 +186,7 @@ impl Writes<'_> {
             let mut rejected_term = None;
             if let Some(route) = leader.route() {
                 let (term, is_remote) = (leader.term(), matches!(route, Route::There(..)));
-                let is_tagged = replica.level().has(Feature::WriteTags) && !leader.is_alone();
-                let tagged = is_tagged.then(|| replica.settlements.tag(term, reads.to_vec()));
+                let tagged = (!leader.is_alone()).then(|| replica.settlements.tag(term, reads.to_vec()));
                 // A sole voter has no failover, and so needs no timer.
                 let failover_deadline = failover_deadline.filter(|_| !leader.is_alone());
                 let response = pin!(attempt(route, tagged.as_ref().map(|tagged| tagged.tag)));
@@ -220,6 +221,12 @@ impl Writes<'_> {
         }
     }
 
+    async fn wait_for_floor(self, options: &WriteOptions<'_>, until: Instant) -> Result<(), WriteError> {
+        let raised = self.group.replica.wait_until(|replica| replica.level() >= Level::FLOOR);
+        let is_due = timeout_at(until, raised).await.is_ok() && !options.has_client_gone().await;
+        if is_due { Ok(()) } else { Err(WriteError::Unavailable) }
+    }
+
     /// Waits for the only attempt of another shard's write.
     async fn relay<T>(
         self,
@@ -235,10 +242,10 @@ impl Writes<'_> {
         }
     }
 
-    /// The term for the tags of other shards, and an index that their next writes will follow. `None` below level 5.
+    /// The term for the tags of other shards, and an index that their next writes will follow. `None` below the floor.
     pub(crate) fn tag_base(self) -> Option<(u64, u64)> {
         let Group { leader, replica, .. } = self.group;
-        (replica.level().has(Feature::WriteTags)).then(|| (leader.term(), replica.applied_index()))
+        (replica.level() >= Level::FLOOR).then(|| (leader.term(), replica.applied_index()))
     }
 
     /// The outcome of another shard's write, which was sent after the entry at `after_index`. Waits until the log

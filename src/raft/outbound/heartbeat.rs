@@ -65,7 +65,6 @@ impl HeartbeatSender {
             }
             Err(AppendError::HigherVote(_)) => {}
         }
-        // An older version does not name the entry in its response.
         Ok(result.map(|_| acknowledged.map(convert::from_log_id)))
     }
 
@@ -77,10 +76,7 @@ impl HeartbeatSender {
         self.roster.asked(self.id);
         let response = match self.roster.handle(self.id) {
             Some(handle) => {
-                handle
-                    .link()
-                    .heartbeat(&handle.envelope, PeerRequest::Append(append), HEARTBEAT_TIMEOUT)
-                    .await
+                handle.link().ask(&handle.envelope, PeerRequest::Append(append), HEARTBEAT_TIMEOUT).await
             }
             None => Err(CallError::Unsent("no address is known".into())),
         };

@@ -34,7 +34,6 @@ use super::spare::Spare;
 use super::{commits, convert};
 use crate::boxed::boxed;
 use crate::member::Member;
-use crate::model::Feature;
 use crate::raft::apply::{SnapshotFile, Snapshots};
 use crate::raft::log::{EntryTraces, HardState};
 use crate::raft::peer::message::{self, PeerRequest, PeerResponse};
@@ -148,7 +147,7 @@ impl PeerNetwork {
         }
         let progress = Arc::new(Progress::default());
         let sending = Arc::clone(&progress);
-        let input = self.until_raised(input, handle.envelope.level).chain(Arc::clone(&progress).end());
+        let input = input.chain(Arc::clone(&progress).end());
         let window = Window::new(self.window_bytes);
         let time = Arc::clone(&self.time);
         let sent = window.clone();
@@ -158,13 +157,12 @@ impl PeerNetwork {
         let hard_state = Arc::clone(&self.hard_state);
         let spans = ReplicationSpans::new(&self.traces, self.id);
         let answered_spans = Arc::clone(&spans);
-        let has_receipts = Feature::AppendReceipts.is_in(handle.envelope.level);
         let appends = commits::with_entries(input, Arc::clone(handle.link().commit_wanted()), spare.watch());
         let appends = appends.then(move |request| {
             detector.term.store(request.vote.leader_id.term, Ordering::Relaxed);
             sending.sent(request.prev_log_id.map_or(0, |id| id.index));
             let mut append = convert::append(&request, &time, &hard_state);
-            if let Some(last) = append.entries.last().filter(|_| has_receipts) {
+            if let Some(last) = append.entries.last() {
                 append.wants_receipt =
                     hard_state.grants.wants_receipt(detector.id, append.vote.term, last.id.index);
             }
@@ -249,22 +247,6 @@ impl PeerNetwork {
             Poll::Ready(Some(Err(failed(error))))
         })
         .boxed()
-    }
-
-    /// Ends the requests when the cluster leaves this feature level, which chooses the kind of connection.
-    fn until_raised<S: Stream + Unpin>(
-        &self,
-        mut input: S,
-        level: u32,
-    ) -> impl Stream<Item = S::Item> + Unpin + use<S> {
-        let roster = self.roster.clone();
-        stream::poll_fn(move |context| {
-            if u32::from(roster.level()) == level {
-                input.poll_next_unpin(context)
-            } else {
-                Poll::Ready(None)
-            }
-        })
     }
 
     /// Passes the receipts of a lease holder to the grants. Raft must not count them: their entries are not on disk.

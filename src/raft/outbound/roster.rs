@@ -176,11 +176,6 @@ impl Roster {
         self.0.max_level
     }
 
-    /// The level in force.
-    pub(super) fn level(&self) -> u16 {
-        self.0.level.load(Ordering::Acquire)
-    }
-
     /// Checks the messages that arrive.
     pub(crate) fn guard(&self) -> &Guard {
         &self.0.guard
@@ -282,7 +277,7 @@ impl Roster {
             (known.index, known.advanced) = (index, Some(now));
         }
         drop(acknowledged);
-        // This counts as an answer. Version 0.4 and earlier answer heartbeats only after their syncs.
+        // This counts as an answer, because a busy member may miss heartbeats.
         if let Some((at, _)) = self.0.answers.lock().get_mut(&id) {
             *at = now;
         }

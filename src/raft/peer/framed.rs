@@ -1,5 +1,5 @@
-//! [`Framed`]: one stream of messages in each direction, on a connection of its own. From feature level 5 on, it replaces
-//! gRPC for entries, heartbeats, reads and forwarded writes.
+//! [`Framed`]: one stream of messages in each direction, on a connection of its own. It carries entries,
+//! heartbeats, reads, forwarded writes and the requests of other shards.
 //!
 //! ```text
 //! client   0x89, frame(Opening), frame ..     0x89 never starts HTTP/2, so both share the peer port
@@ -46,14 +46,14 @@ const BUFFER_BYTES: usize = 64 << 10;
 /// Other tasks run after a message of this size. The budget of a task counts reads, however long they are.
 const YIELD_BYTES: usize = 1 << 20;
 
-pub(super) const PING_INTERVAL: Duration = Duration::from_millis(500);
+const PING_INTERVAL: Duration = Duration::from_millis(500);
 
 /// A client gives up an open connection that is silent for this long. A write then has time left to learn its outcome
-/// over a new one. Version 0.2 pings once a second.
+/// over a new one.
 pub(super) const SILENCE_TIMEOUT: Duration = Duration::from_millis(1_500);
 
 /// The same for a server, and for the first response.
-const READ_TIMEOUT: Duration = Duration::from_secs(3);
+pub(super) const READ_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// It is long, because a follower stops reading while its disk is far behind.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(60);
@@ -79,6 +79,7 @@ impl Framed {
     pub(super) async fn open<T: Message + Default + 'static>(
         mut self,
         opening: &Opening,
+        silence: Duration,
         requests: BoxStream<'static, impl Message + 'static>,
     ) -> Result<Messages<T>, CallError> {
         let failed = |error: io::Error| match error.kind() {
@@ -92,7 +93,7 @@ impl Framed {
             return Err(Rejection::named(&opened.refused)
                 .map_or(CallError::Unsent(opened.refused), CallError::Refused));
         }
-        self.reader.lock().await.timeout = SILENCE_TIMEOUT;
+        self.reader.lock().await.timeout = silence;
         let responses = self.messages();
         let sending = AbortOnDropHandle::new(tokio::spawn(self.writer.send_all(requests)));
         Ok(responses.inspect(move |_| _ = &sending).boxed())
@@ -263,7 +264,10 @@ mod tests {
             message
         });
         let requests = stream::iter(sent.clone()).chain(late).boxed();
-        let responses = Framed::new(Connection::new(near)).open(&Opening::default(), requests).await.unwrap();
+        let responses = Framed::new(Connection::new(near))
+            .open(&Opening::default(), SILENCE_TIMEOUT, requests)
+            .await
+            .unwrap();
         let received: Vec<Vec<u8>> = responses.map(Result::unwrap).collect().await;
         assert!(received == [sent.clone(), sent].concat());
     }

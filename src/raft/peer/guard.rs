@@ -11,6 +11,7 @@ use parking_lot::Mutex;
 use tokio::time::{Duration, Instant};
 
 use crate::member::Member;
+use crate::model::Level;
 use crate::raft::peer::message::{Envelope, MemberId};
 use crate::raft::types::GroupId;
 
@@ -34,7 +35,8 @@ impl LocalIdentity {
         Envelope {
             cluster: self.cluster.into(),
             group: u32::from(self.group.0),
-            level: u32::from(level),
+            // A member that does not support the floor must give this node no vote.
+            level: u32::from(level.max(Level::FLOOR.0)),
             from: MemberId { node: self.node, incarnation: self.incarnation.into() },
             to: MemberId { node, incarnation: incarnation.into() },
             boot: self.boot.into(),
@@ -229,36 +231,37 @@ mod tests {
     async fn what_is_not_meant_for_this_node_or_not_of_a_member_is_refused() {
         let guard = guard();
         let good = PEER.to(1, 11, 1);
-        assert_eq!(guard.check(&good, 1), Ok(()));
+        assert_eq!(guard.check(&good, 9), Ok(()));
         let other = LocalIdentity { cluster: 8, ..PEER };
-        assert_eq!(guard.check(&other.to(1, 11, 1), 1), Err(Rejection::Cluster));
-        assert_eq!(guard.check(&PEER.to(3, 11, 1), 1), Err(Rejection::Receiver));
-        assert_eq!(guard.check(&PEER.to(1, 12, 1), 1), Err(Rejection::Receiver), "who was here before");
-        assert_eq!(guard.check(&PEER.to(1, 11, 2), 1), Err(Rejection::Level));
+        assert_eq!(guard.check(&other.to(1, 11, 1), 9), Err(Rejection::Cluster));
+        assert_eq!(guard.check(&PEER.to(3, 11, 1), 9), Err(Rejection::Receiver));
+        assert_eq!(guard.check(&PEER.to(1, 12, 1), 9), Err(Rejection::Receiver), "who was here before");
+        assert_eq!(guard.check(&PEER.to(1, 11, 10), 9), Err(Rejection::Level));
+        assert_eq!(guard.check(&good, 8), Err(Rejection::Level), "every envelope names the floor");
         let elsewhere = LocalIdentity { group: GroupId(1), ..PEER };
-        assert_eq!(guard.check(&elsewhere.to(1, 11, 1), 1), Err(Rejection::Group));
+        assert_eq!(guard.check(&elsewhere.to(1, 11, 1), 9), Err(Rejection::Group));
         let wiped = LocalIdentity { incarnation: 23, ..PEER };
-        assert_eq!(guard.check(&wiped.to(1, 11, 1), 1), Err(Rejection::Sender));
+        assert_eq!(guard.check(&wiped.to(1, 11, 1), 9), Err(Rejection::Sender));
         let unknown = LocalIdentity { node: 9, incarnation: 99, ..PEER };
-        assert_eq!(guard.check(&unknown.to(1, 11, 1), 1), Ok(()), "its admission may not have been read yet");
+        assert_eq!(guard.check(&unknown.to(1, 11, 1), 9), Ok(()), "its admission may not have been read yet");
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_removed_member_is_refused_for_good() {
         let guard = guard();
         guard.learn([(1, Member { incarnation: 11, ..Member::default() })].iter().map(|(id, m)| (id, m)));
-        assert_eq!(guard.check(&PEER.to(1, 11, 1), 1), Err(Rejection::Removed));
+        assert_eq!(guard.check(&PEER.to(1, 11, 1), 9), Err(Rejection::Removed));
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_second_process_of_a_member_is_refused_while_the_first_is_heard() {
         let guard = guard();
-        assert_eq!(guard.check(&PEER.to(1, 11, 1), 1), Ok(()));
+        assert_eq!(guard.check(&PEER.to(1, 11, 1), 9), Ok(()));
         let copy = LocalIdentity { boot: 333, ..PEER };
-        assert_eq!(guard.check(&copy.to(1, 11, 1), 1), Err(Rejection::Copy));
+        assert_eq!(guard.check(&copy.to(1, 11, 1), 9), Err(Rejection::Copy));
         tokio::time::advance(Duration::from_millis(499)).await;
-        assert_eq!(guard.check(&copy.to(1, 11, 1), 1), Err(Rejection::Copy));
+        assert_eq!(guard.check(&copy.to(1, 11, 1), 9), Err(Rejection::Copy));
         tokio::time::advance(Duration::from_millis(2)).await;
-        assert_eq!(guard.check(&copy.to(1, 11, 1), 1), Ok(()), "a restart");
+        assert_eq!(guard.check(&copy.to(1, 11, 1), 9), Ok(()), "a restart");
     }
 }

@@ -29,15 +29,13 @@ use tonic::transport::{Channel, Endpoint};
 use tonic_prost::ProstCodec;
 
 use super::error::CallError;
-use super::framed::{Framed, MAX_MESSAGE_BYTES, Messages, PING_INTERVAL, SILENCE_TIMEOUT};
+use super::framed::{Framed, MAX_MESSAGE_BYTES, Messages, READ_TIMEOUT, SILENCE_TIMEOUT};
 use super::guard::Rejection;
-use super::legacy;
 use super::multiplex::{Answers, MultiplexedStream};
 use super::pieces;
 use super::secret::Secret;
 use super::transport::{Connection, Transport};
 use crate::boxed::boxed;
-use crate::model::Feature;
 use crate::model::limits::MAX_ROUND_BYTES;
 use crate::raft::peer::message::{self, Envelope, Forward, Opening, StreamedRequest, StreamedResponse};
 use bytes::Bytes;
@@ -72,11 +70,9 @@ pub(crate) struct Link(Arc<Inner>);
 
 struct Inner {
     quick: Channel,
-    entries: Channel,
-    writes: Channel,
     snapshots: Channel,
-    /// For another shard that settles lost writes. It gives up a silent connection as early as a framed one does.
-    settled: (Channel, MultiplexedStream),
+    /// For another shard that settles lost writes. It gives up a silent connection as early as a member does.
+    settled: MultiplexedStream,
     secret: Arc<Secret>,
     address: String,
     transport: Option<Arc<dyn Transport>>,
@@ -107,21 +103,15 @@ impl Link {
             .keep_alive_while_idle(true)
             .initial_stream_window_size(STREAM_WINDOW_BYTES)
             .initial_connection_window_size(CONNECTION_WINDOW_BYTES);
-        let channel = |endpoint: &Endpoint| match transport {
+        let channel = || match transport {
             None => endpoint.connect_lazy(),
             Some(transport) => endpoint.connect_with_connector_lazy(Connector(Arc::clone(transport))),
         };
-        let [quick, entries, writes, snapshots] = [&endpoint; 4].map(channel);
-        let endpoint = endpoint
-            .http2_keep_alive_interval(PING_INTERVAL)
-            .keep_alive_timeout(SILENCE_TIMEOUT - PING_INTERVAL);
-        let (questions, forwards, commit_wanted) = Default::default();
+        let (settled, questions, forwards, commit_wanted) = Default::default();
         Ok(Link(Arc::new(Inner {
-            quick,
-            entries,
-            writes,
-            snapshots,
-            settled: (channel(&endpoint), MultiplexedStream::default()),
+            quick: channel(),
+            snapshots: channel(),
+            settled,
             secret,
             address: address.to_owned(),
             transport: transport.cloned(),
@@ -149,7 +139,7 @@ impl Link {
                 ..StreamedRequest::default()
             };
             let answering = pin!(async {
-                let open = |questions| self.stream(&self.0.quick, CONVERSE_PATH, *envelope, questions);
+                let open = |questions| self.stream(CONVERSE_PATH, *envelope, SILENCE_TIMEOUT, questions);
                 let mut answers = self.questions().ask(envelope, open, question).await?;
                 let answer =
                     answers.next().await.ok_or_else(|| CallError::Lost("the connection broke".into()))?;
@@ -167,14 +157,14 @@ impl Link {
 
     /// Opens the stream of [`Link::forward`], unless it is open. A stream whose peer is silent ends by itself.
     pub(crate) async fn open_forwards(&self, envelope: &Envelope) -> Result<(), CallError> {
-        let open = |questions| self.stream(&self.0.writes, CONVERSE_PATH, *envelope, questions);
+        let open = |questions| self.stream(CONVERSE_PATH, *envelope, SILENCE_TIMEOUT, questions);
         self.0.forwards.connect(envelope, open).await
     }
 
     /// Forwards transactions to the leader.
     pub(crate) async fn forward(&self, envelope: &Envelope, forward: Forward) -> Result<Answers, CallError> {
         let question = StreamedRequest { forward: Some(forward), ..StreamedRequest::default() };
-        let open = |questions| self.stream(&self.0.writes, CONVERSE_PATH, *envelope, questions);
+        let open = |questions| self.stream(CONVERSE_PATH, *envelope, SILENCE_TIMEOUT, questions);
         self.0.forwards.ask(envelope, open, question).await
     }
 
@@ -186,9 +176,7 @@ impl Link {
         timeout: Duration,
     ) -> Result<Messages<StreamedResponse>, CallError> {
         let messages = pieces::cut(request, timeout).ok_or(CallError::Refused(Rejection::Malformed))?;
-        // Only a framed connection stops sending once its responses are dropped.
-        let envelope = Envelope { level: Feature::LongValues.since().0.into(), ..*envelope };
-        self.stream(&self.0.writes, CONVERSE_PATH, envelope, messages).await.map_err(unsent)
+        self.stream(CONVERSE_PATH, *envelope, SILENCE_TIMEOUT, messages).await.map_err(unsent)
     }
 
     /// Sends a request to a node of another shard, and waits for the response. `can_settle` tells whether the shard has
@@ -200,17 +188,16 @@ impl Link {
         left: Duration,
     ) -> Result<Bytes, CallError> {
         let is_long = request.len() > (MAX_ROUND_BYTES + MAX_MESSAGE_BYTES) / 2;
-        let (channel, stream) = match &self.0.settled {
-            (channel, stream) if can_settle => (channel, stream),
-            _ => (&self.0.writes, &self.0.forwards),
-        };
+        // Without another member to ask, a write that loses its connection stays unknown. So that one waits longer.
+        let (stream, silence) =
+            if can_settle { (&self.0.settled, SILENCE_TIMEOUT) } else { (&self.0.forwards, READ_TIMEOUT) };
         let envelope = Envelope { group: SHARD_GROUP, ..Envelope::default() };
         let question = StreamedRequest { shard: Some(request), ..StreamedRequest::default() };
         if is_long {
             let parts = boxed(self.send_long(&envelope, question, left / 2)).await?;
             return boxed(shard_response(parts.filter_map(|part| std::future::ready(part.ok())))).await;
         }
-        let open = |questions| self.stream(channel, CONVERSE_PATH, envelope, questions);
+        let open = |questions| self.stream(CONVERSE_PATH, envelope, silence, questions);
         shard_response(stream.ask(&envelope, open, question).await.map_err(unsent)?).await
     }
 
@@ -219,27 +206,19 @@ impl Link {
         Arc::clone(self.0.questions.lock().entry(Handle::current().id()).or_default())
     }
 
-    /// Opens a stream of a method: on a framed connection, or below that feature level on `channel`.
+    /// Opens a stream of a method on a framed connection. It ends if the other side is silent for `silence`.
     fn stream<T: Message + 'static, U: Message + Default + 'static>(
         &self,
-        channel: &Channel,
         method: &'static str,
         envelope: Envelope,
+        silence: Duration,
         requests: BoxStream<'static, T>,
     ) -> BoxFuture<'static, Result<Messages<U>, CallError>> {
-        if !legacy::is_framed(&envelope) {
-            let channel = channel.clone();
-            return legacy::stream(
-                async move { ready(&channel).await },
-                method,
-                self.request(&envelope, requests),
-            );
-        }
         let opening = Opening { method: method.to_owned(), envelope, secret: self.0.secret.sent() };
         let link = self.clone();
         Box::pin(async move {
             let connection = link.connect().await.map_err(|error| CallError::Unsent(error.to_string()))?;
-            Framed::new(connection).open(&opening, requests).await
+            Framed::new(connection).open(&opening, silence, requests).await
         })
     }
 
@@ -255,20 +234,6 @@ impl Link {
             }
         }
         result.and_then(|stream| stream.set_nodelay(true).map(|()| Connection::new(stream)))
-    }
-
-    /// Sends a heartbeat.
-    pub(crate) async fn heartbeat(
-        &self,
-        envelope: &Envelope,
-        request: message::PeerRequest,
-        timeout: Duration,
-    ) -> Result<message::PeerResponse, CallError> {
-        if legacy::is_framed(envelope) {
-            self.ask(envelope, request, timeout).await
-        } else {
-            self.call(envelope, request, timeout).await
-        }
     }
 
     /// Sends a request and waits for the answer, at most for `patience`.
@@ -299,7 +264,7 @@ impl Link {
         envelope: &Envelope,
         entries: impl Stream<Item = message::Append> + Send + 'static,
     ) -> Result<Messages<message::Appended>, CallError> {
-        self.stream(&self.0.entries, APPEND_PATH, *envelope, entries.boxed()).await
+        self.stream(APPEND_PATH, *envelope, SILENCE_TIMEOUT, entries.boxed()).await
     }
 
     /// Sends a snapshot.

@@ -13,7 +13,6 @@ mod backoff;
 mod error;
 mod framed;
 mod guard;
-mod legacy;
 mod link;
 pub(crate) mod message;
 mod multiplex;

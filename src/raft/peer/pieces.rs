@@ -1,4 +1,4 @@
-//! Cuts a request that exceeds a message into pieces, and joins them again. From feature level 8 on.
+//! Cuts a request that exceeds a message into pieces, and joins them again.
 //!
 //! ```text
 //! request without its long field + piece | piece | .. | piece        on a connection of its own
@@ -17,7 +17,7 @@ use tokio::time::{Duration, Instant};
 use super::framed::MAX_MESSAGE_BYTES;
 use super::guard::Rejection;
 use super::message::{Piece, StreamedRequest};
-use crate::model::Level;
+use crate::model::limits::MAX_BATCH_BYTES;
 
 const PIECE_BYTES: usize = 1 << 20;
 
@@ -79,9 +79,8 @@ impl<R: Send + 'static> Joiner<R> {
         let piece = message.piece.take().ok_or(Rejection::Malformed)?;
         let mut open = match self.0.take() {
             _ if long_field(&mut message).is_some() => {
-                let total_bytes = usize::try_from(piece.total_bytes)
-                    .ok()
-                    .filter(|bytes| *bytes <= Level::LATEST.max_batch_bytes());
+                let total_bytes =
+                    usize::try_from(piece.total_bytes).ok().filter(|bytes| *bytes <= MAX_BATCH_BYTES);
                 let total_bytes = total_bytes.ok_or(Rejection::Malformed)?;
                 let buffer =
                     Buffer { _reservation: reserve(total_bytes)?, bytes: Vec::with_capacity(total_bytes) };

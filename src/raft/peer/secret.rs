@@ -9,7 +9,7 @@
 //! with this one, a node sends the first line in the encoding of the file, and accepts a secret in any encoding.
 
 use std::path::PathBuf;
-use std::sync::{Arc, Once};
+use std::sync::Arc;
 
 use parking_lot::RwLock;
 
@@ -26,8 +26,6 @@ const MIN_SECRET_BYTES: usize = 16;
 pub(crate) struct Secret {
     file: Option<(Arc<dyn Disk>, PathBuf)>,
     lines: RwLock<Lines>,
-    /// Limits the log to one report of a peer that sends a comment.
-    comment_reported: Once,
 }
 
 /// The content of the file.
@@ -35,7 +33,6 @@ pub(crate) struct Secret {
 struct Lines {
     sent: Option<Vec<u8>>,
     secrets: Vec<Vec<u8>>,
-    comments: Vec<Vec<u8>>,
 }
 
 impl Secret {
@@ -45,7 +42,7 @@ impl Secret {
     /// A description of the fault in the file.
     pub(crate) fn load(disk: &Arc<dyn Disk>, path: Option<PathBuf>) -> Result<Secret, String> {
         let file = path.map(|path| (Arc::clone(disk), path));
-        let secret = Secret { file, lines: RwLock::default(), comment_reported: Once::new() };
+        let secret = Secret { file, lines: RwLock::default() };
         secret.reload()?;
         Ok(secret)
     }
@@ -84,19 +81,7 @@ impl Secret {
         }
         let given = given.unwrap_or_default();
         let lines = self.lines.read();
-        if contains(&lines.secrets, given) {
-            return true;
-        }
-        let given = decoded(given);
-        if contains(&lines.comments, &given) {
-            self.comment_reported.call_once(|| {
-                tracing::error!(
-                    "a peer sends a comment of cluster.secret_file as its secret, as older versions do: \
-                     make the secret the first line of the file on that node"
-                );
-            });
-        }
-        contains(&lines.secrets, &given)
+        contains(&lines.secrets, given) || contains(&lines.secrets, &decoded(given))
     }
 }
 
@@ -104,14 +89,14 @@ impl Lines {
     fn parse(bytes: &[u8]) -> Result<Lines, String> {
         let normalized = text::normalize(bytes);
         let is_alone = lines(&normalized).count() == 1;
-        let (comments, secrets): (Vec<_>, Vec<_>) =
-            lines(&normalized).map(<[u8]>::to_vec).partition(|line| is_comment(line, is_alone));
+        let secrets: Vec<_> =
+            lines(&normalized).filter(|line| !is_comment(line, is_alone)).map(<[u8]>::to_vec).collect();
         let first = secrets.first().ok_or("contains no secret, only empty lines or # comments")?;
         if secrets.iter().any(|secret| secret.len() < MIN_SECRET_BYTES) {
             return Err(format!("is invalid: a secret is shorter than {MIN_SECRET_BYTES} bytes"));
         }
         let verbatim = lines(bytes).next().filter(|line| decoded(line) == *first);
-        Ok(Lines { sent: Some(verbatim.unwrap_or(first).to_vec()), secrets, comments })
+        Ok(Lines { sent: Some(verbatim.unwrap_or(first).to_vec()), secrets })
     }
 }
 

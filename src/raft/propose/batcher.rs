@@ -16,13 +16,13 @@ use tokio::sync::{Notify, oneshot};
 use tokio::time::{Duration, Instant, timeout_at};
 
 use super::disks::{DiskSpace, Disks};
-use super::queue::{Phase, Queue, QueuedTransaction};
+use super::queue::{Phase, Queue, QueuedTransaction, is_seed};
 use super::rounds::Waiting;
 use super::script_thread::ScriptThread;
 use crate::boxed::boxed;
 use crate::commands::{self, Census, Turns};
-use crate::model::limits::{MAX_ROUND_BYTES, MAX_UNCHECKED_DELAY};
-use crate::model::{Command, Fence, Level, LogRoom, Principal, Query, Transaction, WriteKind};
+use crate::model::limits::{MAX_BATCH_BYTES, MAX_ROUND_BYTES, MAX_UNCHECKED_DELAY};
+use crate::model::{Fence, LogRoom, Principal, Query, Transaction, WriteKind};
 use crate::raft::apply::{LruSample, MemoryLimit};
 use crate::raft::proposal::{
     Budget, Caller, Evaluated, InFlight, ReplySender, Ticket, Wakeup, WriteOptions, wait_or_withdraw,
@@ -102,7 +102,8 @@ impl Batcher {
 
     /// The transaction that takes a cache back below its ceiling, if one is due.
     pub(crate) fn eviction(&self) -> Option<Transaction> {
-        let operation = self.memory.eviction().filter(|_| self.disks.state() == Disks::Open)?;
+        let operation =
+            self.memory.eviction().filter(|_| self.term().is_some() && self.disks.state() == Disks::Open)?;
         Some(Transaction { principal: Principal::Node, ..Transaction::single(operation.into()) })
     }
 
@@ -174,7 +175,7 @@ impl Batcher {
 
     /// Waits until the voters have the memory for a batch that exceeds an entry.
     async fn admit_long(&self, bytes: usize, options: &WriteOptions<'_>) -> Result<(), WriteError> {
-        if bytes > Level::LATEST.max_batch_bytes() {
+        if bytes > MAX_BATCH_BYTES {
             return Err(WriteError::TooLarge);
         }
         let begun = Instant::now();
@@ -225,7 +226,7 @@ impl Batcher {
     }
 
     /// Starts a lead in `term`. Until [`Batcher::lead`] the node proposes only the first settings of a new
-    /// cluster.
+    /// cluster, or the raise to the floor.
     pub(crate) fn seed(&self, term: u64) {
         self.queue.lock().phase = Phase::Seeds(term);
     }
@@ -287,12 +288,8 @@ impl Batcher {
 
     /// Queues a transaction. Returns whether an entry may be proposed now.
     fn enqueue(&self, queued: QueuedTransaction, bytes: usize) -> Result<(Ticket, bool), WriteError> {
-        let is_seed = matches!(
-            queued.transaction.commands.first(),
-            Some(Command::Initialize { .. } | Command::Raise(_))
-        );
         let mut queue = self.queue.lock();
-        queue.check(is_seed)?;
+        queue.check(is_seed(&queued.transaction))?;
         self.flight.set_awaited(true);
         let commands = queued.transaction.commands.len();
         let ticket = queue.packing.push(queued, commands, bytes);

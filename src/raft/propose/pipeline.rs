@@ -9,7 +9,6 @@ use std::sync::{Arc, OnceLock, Weak};
 use bytes::Bytes;
 use tokio::time::{Duration, Instant};
 
-use crate::model::Feature;
 use crate::raft::apply::Replica;
 use crate::raft::proposal::InFlightSlot;
 use crate::store::{Footprint, Unapplied};
@@ -52,10 +51,7 @@ impl Pipeline {
 
     /// The entries in flight, if a round may overlap them.
     pub(super) fn unapplied(&self, replica: &Replica) -> Option<Vec<Unapplied>> {
-        if self.must_drain
-            || !replica.level().has(Feature::OverlappingRounds)
-            || self.paused_until > Some(Instant::now())
-        {
+        if self.must_drain || self.paused_until > Some(Instant::now()) {
             return None;
         }
         let entries: Option<_> = self.entries.iter().map(Proposed::unapplied).collect();

@@ -9,11 +9,11 @@ use tokio::time::{sleep, sleep_until};
 use super::batcher::Batcher;
 use super::disks::{Disks, SPACE_CHECK_INTERVAL};
 use super::pipeline::Pipeline;
-use super::queue::{Content, Next, Parcel};
+use super::queue::{Content, Next, Parcel, is_seed};
 use super::rounds::{self, Evaluation, Plan, Waiting};
 use super::staging;
 use crate::boxed::boxed;
-use crate::model::{LogEntry, LogRoom, Touch, WriteKind, codec};
+use crate::model::{Command, Level, LogEntry, LogRoom, Touch, WriteKind, codec};
 use crate::raft::WriteError;
 use crate::raft::apply::{Replica, Throttle};
 use crate::raft::commit::Committer;
@@ -47,8 +47,8 @@ struct Entry {
     batch: Batch,
     /// As in [`Unapplied`].
     round: Option<u64>,
-    /// Whether it has neither transactions nor mutations.
-    is_empty: bool,
+    /// [`WriteKind::Other`] unless it is empty or only raises the level.
+    kind: WriteKind,
 }
 
 impl Batcher {
@@ -68,14 +68,19 @@ impl Proposer<'_> {
                     self.round_entry((batches, in_flight), disks, term, place).await
                 }
             };
-            let Some(Entry { bytes, batch, round, is_empty }) = entry else { continue };
+            let Some(Entry { bytes, batch, round, kind }) = entry else { continue };
             // The writes in the entry have passed this check one by one.
-            if is_empty && disks.room().is_some_and(|room| !room.takes(WriteKind::Empty, bytes.len())) {
+            if kind == WriteKind::Empty
+                && disks.room().is_some_and(|room| !room.takes(WriteKind::Empty, bytes.len()))
+            {
                 batch.fail(WriteError::OutOfDisk);
                 continue;
             }
-            let urgency =
-                if is_empty || disks.room().is_some() { Urgency::Removal } else { Urgency::Ordinary };
+            let urgency = match kind {
+                WriteKind::Raise => Urgency::Needed,
+                WriteKind::Other if disks.room().is_none() => Urgency::Ordinary,
+                _ => Urgency::Removal,
+            };
             let grant = match self.batcher.disks.room(bytes.len(), urgency).await {
                 Ok(grant) => grant,
                 Err(error) => {
@@ -108,13 +113,20 @@ impl Proposer<'_> {
         }
         let touches = self.entry_touches(transactions.iter().map(|one| one.commands.len()).sum(), disks);
         transactions.extend(self.batcher.eviction().map(Arc::new));
-        let is_empty = transactions.is_empty();
-        let bytes = codec::encode_tagged(
-            &tags,
-            &LogEntry { level: self.replica.level(), at: self.time.now(), touches, transactions },
+        let level = self.replica.level();
+        assert!(
+            level >= Level::FLOOR || transactions.iter().all(|one| is_seed(one)),
+            "a write below the floor"
         );
+        let kind = match transactions.as_slice() {
+            [] => WriteKind::Empty,
+            [only] if matches!(only.commands[..], [Command::Raise(_)]) => WriteKind::Raise,
+            _ => WriteKind::Other,
+        };
+        let bytes =
+            codec::encode_tagged(&tags, &LogEntry { level, at: self.time.now(), touches, transactions });
         let span = batch_span(callers.iter_mut().map(|caller| &mut caller.stages));
-        Some(Entry { bytes, batch: Batch { callers, held: Vec::new(), place, span }, round: None, is_empty })
+        Some(Entry { bytes, batch: Batch { callers, held: Vec::new(), place, span }, round: None, kind })
     }
 
     /// Evaluates a round, and encodes its entry if it needs one. That of a heavy round commits parts that go first.
@@ -126,6 +138,7 @@ impl Proposer<'_> {
         place: InFlightSlot,
     ) -> Option<Entry> {
         let batcher = self.batcher;
+        assert!(self.replica.level() >= Level::FLOOR, "a round below the floor");
         if let Disks::Closed(error) = disks {
             batches.into_iter().for_each(|waiting| waiting.fail(error));
             return None;
@@ -147,14 +160,14 @@ impl Proposer<'_> {
             return None;
         };
         // A member cannot tell that the parts of a staged round add no data.
-        let is_staged = disks.room().is_none() && staging::is_needed(&round, self.replica.level());
-        let is_empty = round.mutations.is_empty();
+        let is_staged = disks.room().is_none() && staging::is_needed(&round);
+        let kind = if round.mutations.is_empty() { WriteKind::Empty } else { WriteKind::Other };
         let touches = self.entry_touches(commands, disks);
         let bytes =
             rounds::encode((self.replica.level(), at), &touches, round, &held, disks.room().is_none());
         let batch = Batch { callers: Vec::new(), held, place, span: batch_span(stages.iter_mut()) };
         if !is_staged {
-            return Some(Entry { bytes, batch, round: Some(number), is_empty });
+            return Some(Entry { bytes, batch, round: Some(number), kind });
         }
         let staged = tokio::select! {
             biased;
@@ -163,7 +176,7 @@ impl Proposer<'_> {
             () = self.lead_ended(term) => Err(WriteError::NoLeader),
         };
         match staged {
-            Ok(()) => return Some(Entry { bytes: codec::COMMIT, batch, round: Some(number), is_empty }),
+            Ok(()) => return Some(Entry { bytes: codec::COMMIT, batch, round: Some(number), kind }),
             Err(error) => batch.fail(error),
         }
         // Any entry makes the members drop the parts.

@@ -14,7 +14,7 @@ use bytes::Bytes;
 use super::disks::Disks;
 use super::fences::Fences;
 use super::rounds::Waiting;
-use crate::model::{FOREIGN_SENDER, Fence, Tag, Tags, Transaction};
+use crate::model::{Command, FOREIGN_SENDER, Fence, Tag, Tags, Transaction};
 use crate::raft::WriteError;
 use crate::raft::peer::message::encode_reads;
 use crate::raft::proposal::{Caller, InFlight, InFlightSlot, Packing, ParcelKind};
@@ -25,6 +25,11 @@ const MAX_READS_BYTES: usize = 256 << 10;
 
 /// Most parcels of transactions between two rounds, if the second one is due.
 const PARCELS_A_TURN: usize = 4;
+
+/// Whether a transaction writes the first settings of a new cluster, or raises the level.
+pub(super) fn is_seed(transaction: &Transaction) -> bool {
+    matches!(transaction.commands.first(), Some(Command::Initialize { .. } | Command::Raise(_)))
+}
 
 #[derive(Default)]
 pub(super) struct Queue {
@@ -40,7 +45,7 @@ pub(super) struct Queue {
 }
 
 impl Queue {
-    /// Whether this node takes transactions now. `is_seed`: the first settings of a new cluster.
+    /// Whether this node takes transactions now.
     pub(super) fn check(&self, is_seed: bool) -> Result<(), WriteError> {
         match self.phase {
             _ if self.closed => Err(WriteError::Unavailable),

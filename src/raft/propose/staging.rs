@@ -13,7 +13,7 @@ use tokio::time::{Duration, Instant};
 
 use super::disks::DiskSpace;
 use crate::model::limits::MAX_ROUND_BYTES;
-use crate::model::{Feature, Level, Round, codec};
+use crate::model::{Round, codec};
 use crate::raft::WriteError;
 use crate::raft::apply::Replica;
 use crate::raft::commit::Committer;
@@ -36,9 +36,8 @@ pub(super) fn deadline(held: &[Held]) -> Instant {
     first.unwrap_or_else(Instant::now) - REPLY_TIME
 }
 
-pub(super) fn is_needed(round: &Round, level: Level) -> bool {
-    level.has(Feature::StagedRounds)
-        && (round.size() > MAX_ROUND_BYTES || round.element_count() > STAGED_ELEMENTS)
+pub(super) fn is_needed(round: &Round) -> bool {
+    round.size() > MAX_ROUND_BYTES || round.element_count() > STAGED_ELEMENTS
 }
 
 /// Returns once the commit of this entry is due. After an error the entry has no effect.

@@ -22,7 +22,7 @@ use tokio::time::{Duration, Instant, sleep, sleep_until};
 use super::leader::Route;
 use super::read_index::{LEASE_SHARE, ReadBarrier};
 use crate::clock::Clock;
-use crate::model::{Feature, Key, Timestamp};
+use crate::model::{Key, Level, Timestamp};
 use crate::raft::log::{GroupLog, MAX_READ_LEASE};
 use crate::raft::peer::message::{LeaseGrant, LeaseRequest, PeerRequest, PeerResponse};
 use crate::raft::types::from_record;
@@ -127,8 +127,7 @@ impl ReadLease {
     }
 
     async fn request(&self) {
-        let route =
-            self.barrier.leader.route().filter(|_| self.barrier.replica.level().has(Feature::ReadLeases));
+        let route = self.barrier.leader.route().filter(|_| self.barrier.replica.level() >= Level::FLOOR);
         let Some(Route::There(_, leader)) = route else { return };
         let asked_at = self.clock.boot();
         let response = leader.ask(PeerRequest::LeaseRequest(LeaseRequest {}), MAX_READ_LEASE).await;

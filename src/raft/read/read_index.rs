@@ -197,7 +197,7 @@ impl ReadBarrier {
         {
             return None;
         }
-        // Each voter withholds its vote for its own timeout. An older version reports none.
+        // Each voter withholds its vote for its own timeout.
         let longest = self.lease.min(MAX_LEADER_LEASE);
         let lease = |timeout: Option<Duration>| {
             timeout.map_or(longest, |timeout| timeout.min(longest)).mul_f64(LEASE_SHARE)

@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use super::connection::{checked, ok};
 use crate::boxed::boxed;
 use crate::commands::{Failure, Output, Request};
-use crate::model::{Feature, Principal, Victims};
+use crate::model::{Principal, Victims};
 use crate::resp::session::{Replies, Session};
 use crate::service::{Consistencies, Consistency};
 
@@ -95,15 +95,10 @@ pub(super) async fn eviction(
 ) -> Result<(), Failure> {
     let victims =
         Victims::ALL.into_iter().find(|victims| request.is(2, victims.name())).ok_or(Failure::SYNTAX)?;
-    if victims != Victims::Any {
-        // The leader of an earlier version would ignore the limit.
+    // An undo covers one shard, also while another is down. A shard below the floor may ignore the limit.
+    if victims != Victims::Any && session.login != Some(Principal::Node) {
         let kv = session.shared.gate.kv()?;
-        if session.login == Some(Principal::Node) {
-            // An undo covers one shard, also while another is down.
-            boxed(kv.levels.require(Feature::EvictionRules, "CLIENT EVICTION")).await?;
-        } else {
-            boxed(kv.eviction.check_levels("CLIENT EVICTION")).await?;
-        }
+        boxed(kv.eviction.check_floor()).await?;
     }
     session.victims = victims;
     ok(output)

@@ -6,7 +6,7 @@ use super::connection::ok;
 use super::info::reported_policy;
 use crate::boxed::boxed;
 use crate::commands::{Failure, Output, Request, glob, parse_setting};
-use crate::model::{Database, Feature, Parameter, Setting, SettingValue, Storage};
+use crate::model::{Database, Parameter, Setting, SettingValue, Storage};
 use crate::net::KEEP_ALIVE;
 use crate::resp::session::{Session, Totals};
 use crate::service::Kv;
@@ -23,10 +23,7 @@ async fn parameters(session: &Session) -> Result<BTreeMap<String, String>, Failu
         ("appendonly", own("yes")),
         ("bind", address.ip().to_string()),
         ("cluster-enabled", own(if session.is_cluster_mode() { "yes" } else { "no" })),
-        (
-            "databases",
-            if kv.level_in_force().has(Feature::Databases) { Database::COUNT } else { 1 }.to_string(),
-        ),
+        ("databases", Database::COUNT.to_string()),
         ("maxclients", session.shared.max_connections.to_string()),
         ("latency-monitor-threshold", own("0")),
         ("port", address.port().to_string()),
@@ -92,7 +89,7 @@ pub(super) async fn set(
         let word = request.word(at + 1);
         let current = present.get(&name).map(String::as_bytes);
         let setting = Setting::in_redis(name.as_bytes());
-        let is_mutable = setting.is_some_and(|setting| setting.since <= kv.level_in_force());
+        let is_mutable = setting.is_some();
         let directive =
             kv.redis.as_ref().filter(|_| setting.is_none()).and_then(|redis| match str::from_utf8(word) {
                 Ok(value) => Some(redis.check_directive(&name, value)?.map(|()| value)),

@@ -1,7 +1,6 @@
 //! PING and other commands on the connection itself.
 
 use crate::commands::{Failure, Output, Request, pong};
-use crate::model::Database;
 use crate::resp::session::Session;
 
 /// Longest name that a client may give itself.
@@ -39,22 +38,13 @@ pub(super) fn echo(request: &Request<'_>, output: &mut Output) -> Result<(), Fai
     Ok(())
 }
 
-pub(super) async fn select(
+pub(super) fn select(
     session: &mut Session,
     request: &Request<'_>,
     output: &mut Output,
 ) -> Result<(), Failure> {
-    session.select(selected(session, request).await?);
+    session.select(request.args(1).database()?);
     ok(output)
-}
-
-/// The database of a SELECT, if the cluster has it.
-async fn selected(session: &Session, request: &Request<'_>) -> Result<Database, Failure> {
-    let database = request.args(1).database()?;
-    if database != Database::DEFAULT {
-        session.shared.gate.kv()?.levels.require_types("a database other than 0").await?;
-    }
-    Ok(database)
 }
 
 pub(super) fn quit(session: &mut Session, output: &mut Output) -> Result<(), Failure> {

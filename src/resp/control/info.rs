@@ -7,11 +7,11 @@ use std::sync::atomic::Ordering::Relaxed;
 use super::cluster::glide;
 use super::cluster::topology::{Other, member_id, others, replicas};
 use super::placeholders::placeholders;
-use super::version::{REDIS, WITHOUT_FIELD_TTLS};
+use super::version::REDIS;
 use crate::allocator;
 use crate::clock::{Clock, SystemClock};
 use crate::commands::{Failure, Output, Request, all};
-use crate::model::{Database, Feature, NodeId, Principal, Rule};
+use crate::model::{Database, NodeId, Principal, Rule};
 use crate::resp::session::{Session, Shared, Totals};
 use crate::service::{ClusterView, Kv, PubSubStats, Stats, quantile};
 use crate::telemetry::network;
@@ -161,9 +161,7 @@ impl Report<'_> {
         let is_cluster_mode = self.shared.is_cluster_mode() || self.is_on_cluster_port;
         match name {
             "server" => {
-                let is_old =
-                    self.shared.gate.loaded().is_ok_and(|kv| !kv.level_in_force().has(Feature::FieldTtls));
-                lines.add("redis_version", if is_old { WITHOUT_FIELD_TTLS } else { REDIS });
+                lines.add("redis_version", REDIS);
                 lines.add("server_name", "kvorum");
                 lines.add("server_version", env!("CARGO_PKG_VERSION"));
                 lines.add("redis_mode", if is_cluster_mode { "cluster" } else { "standalone" });

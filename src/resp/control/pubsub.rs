@@ -30,7 +30,6 @@ pub(super) async fn subscribe(
         return subscribe_unrouted(session, scope, request, output);
     }
     kv.failover.wait_for_quorum().await?;
-    kv.levels.require_types("pub/sub").await?;
     request.words(1).try_for_each(|name| check_channel(scope, name))?;
     if !is_allowed {
         log::note(session, &Call { spec: find(request)?, request: *request }, false);

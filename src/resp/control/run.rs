@@ -26,7 +26,7 @@ pub(crate) async fn run(
             Control::Shutdown => return boxed(persistence::shut_down(session, &request)).await,
             Control::Monitor => return monitor::start(session, output).await,
             Control::Auth => return login::auth(session, &request, output).await,
-            Control::Select => return connection::select(session, &request, output).await,
+            Control::Select => return connection::select(session, &request, output),
             Control::Hello => return login::hello(session, &request, output).await,
             Control::Subscribe(scope) => return pubsub::subscribe(session, scope, &request, output).await,
             Control::Unsubscribe(scope) => {

@@ -132,7 +132,6 @@ async fn start(session: &mut Session, mut options: Options) -> Result<(), Failur
     if mode == TrackingMode::Broadcast && options.prefixes.is_empty() && !existing.contains(&Bytes::new()) {
         options.prefixes.push(Bytes::new());
     }
-    session.shared.gate.kv()?.levels.require_types("client tracking").await?;
     let origin = options.is_no_loop.then(getrandom::u64).transpose().map_err(|_| Failure::INTERNAL)?;
     let origin = origin.map(|random| random.max(1));
     let own = session.listen().await?;

@@ -27,7 +27,7 @@ use super::outlet::Outlet;
 use super::{evaluate, handover};
 use crate::boxed::boxed;
 use crate::commands::{Call, Failure, Output, Protocol, Replies, Requests, Terms, Turn, Wait};
-use crate::model::{Access, Feature};
+use crate::model::Access;
 use crate::resp::session::{Session, Unblock};
 use crate::service::{Consistency, Error, Executed, Kv, Waiter};
 
@@ -334,10 +334,8 @@ impl<'a> Blocked<'a> {
             Ok(replies) => return Ok(Next::End(End::Reply(replies.into()))),
             Err(error) if self.must_close(&error, session) => return Ok(Next::End(End::Close)),
 
-            // From this level on, the outcome stays unknown only if the failover has not ended in time.
-            Err(Error::UnknownOutcome) if self.kv.level_in_force().has(Feature::WriteTags) => {
-                return Ok(Next::End(End::Close));
-            }
+            // The outcome stays unknown only if the failover has not ended in time.
+            Err(Error::UnknownOutcome) => return Ok(Next::End(End::Close)),
             Err(Error::Overloaded) if self.progress == Progress::Waiting => RETRY_DELAY,
             Err(Error::NoLeader | Error::Misrouted) => RETRY_DELAY,
             Err(error) => return Err(error),

@@ -130,7 +130,7 @@ mod tests {
     /// Goal: a command checks only the watched keys that it names, unless it can read others.
     #[test]
     fn a_command_checks_the_watched_keys_that_it_can_see() {
-        let watched = BTreeMap::from(["a", "b"].map(|name| (Key::parse(name).unwrap(), name)));
+        let watched = BTreeMap::from(["a", "b"].map(|name| (Key::new(name).unwrap(), name)));
         for (command, visible) in [
             ("GET c", ""),
             ("MGET b c b", "b"),

@@ -22,7 +22,7 @@ use super::evaluate;
 use super::savepoint::Savepoint;
 use crate::boxed::boxed;
 use crate::commands::{Call, Control, Failure, Flags, Output, Protocol, Replies, Terms, error_code};
-use crate::model::{Database, Feature, Principal};
+use crate::model::{Database, Principal};
 use crate::resp::control;
 use crate::resp::session::Session;
 
@@ -277,7 +277,7 @@ impl Schedule {
             writes: Extent::of(calls, |call| call.spec.may_write()),
             messages: Extent::of(calls, |call| call.spec.flags.has(Flags::PUBLISHES)),
             is_watching,
-            can_search: kv.is_ok_and(|kv| !kv.shards.is_split() && kv.level_in_force().has(Feature::Rounds)),
+            can_search: kv.is_ok_and(|kv| !kv.shards.is_split()),
             is_late: [false; 3],
         }
     }

@@ -131,7 +131,7 @@ async fn note_versions(session: &mut Session, request: &Request<'_>) -> Result<(
         return Err(Failure::of("ERR too many watched keys"));
     }
     // Copies, because a shared key would keep the whole buffer of the request.
-    let copy = |word: &[u8]| Key::parse(word.to_vec()).map(|key| key.in_database(request.database));
+    let copy = |word: &[u8]| Key::new(word.to_vec()).map(|key| key.in_database(request.database));
     let keys = request.words(1).map(copy).collect::<Result<Vec<_>, _>>()?;
     let kv = session.shared.gate.kv()?;
     let sightings = boxed(kv.keys.watch(&session.caller(), &keys)).await?;

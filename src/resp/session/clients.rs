@@ -18,7 +18,7 @@ use crate::service::Mailbox;
 /// The name that Redis gives to clients without a login.
 pub(crate) const DEFAULT_USER: &str = "default";
 
-/// The first id of a process is above those of versions before 0.6, which count from 1. Its later ones stay exact in a double.
+/// The first id of a process. Its later ones stay exact in a double.
 const FIRST_IDS: Range<u64> = 1 << 40..1 << 52;
 
 /// The state of a connection that others can see.

@@ -17,7 +17,7 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::clients::{Client, Clients};
 use crate::commands::Failure;
-use crate::service::{ClientsReply, ClientsRequest, Gate, Invalidations, Mailbox, NoReply, Push};
+use crate::service::{ClientsReply, ClientsRequest, Gate, Invalidations, Mailbox, Push};
 
 const RENEWAL_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -55,12 +55,7 @@ impl Relay {
         let request = ClientsRequest { invalidations, command: Vec::new() };
         let replies = gate.kv()?.members.ask_others(&request, Some(1)).await;
         let Some(&(node, _)) = replies.iter().flatten().find(|(_, reply)| reply.count > 0) else {
-            return match replies.iter().find(|reply| matches!(reply, Err(NoReply::TooOld(_)))) {
-                Some(Err(cause)) => {
-                    Err(Failure::new(format!("ERR cannot redirect to a client of another node: {cause}")))
-                }
-                _ => Ok(None),
-            };
+            return Ok(None);
         };
         let watch = Arc::clone(&source.watch);
         let (mailbox, is_broken) = (Mailbox::new(move || watch.close()), AtomicBool::new(false));

@@ -6,12 +6,10 @@ use std::sync::Arc;
 use super::acl_passwords::{NO_SUCH_PASSWORD, PasswordRules};
 use super::acl_rules::AclUser;
 use super::login::{Accounts, LAST_ADMIN, new_password, user_name};
-use crate::boxed::try_join_all;
 use crate::commands::{Call, Refusal, refusal};
 use crate::model::{
-    AccountChange, Feature, PasswordHash, Permissions, Principal, Role, ShardId, User, UserId, UserName,
+    AccountChange, PasswordHash, Permissions, Principal, Role, ShardId, User, UserId, UserName,
 };
-use crate::raft::message::StatusRequest;
 use crate::raft::{Consistency, Rights};
 use crate::service::context::Requester;
 use crate::service::error::Error;
@@ -166,14 +164,12 @@ impl Accounts {
         if is_last_admin && (permissions != Permissions::ALL || removes_password) {
             return Err(Error::Conflict(LAST_ADMIN.into()));
         }
-        let was_restricted = known.is_some_and(|user| user.permissions.restrictions().is_some());
-        if permissions.restrictions().is_some_and(|own| own.exact != 0)
+        // Every shard has a copy of the accounts.
+        if permissions.restrictions().is_some()
+            || removes_password
             || passwords.added.is_some_and(|added| added.is_digest)
         {
-            self.require(Feature::ExactAclRules, "an ACL rule with an exact key or a password hash").await?;
-        } else if !was_restricted && (permissions.restrictions().is_some() || removes_password) {
-            self.require(Feature::AclRules, "an ACL rule beyond a role, key prefixes and a new password")
-                .await?;
+            self.shards.check_floor(self.config.deadline()).await?;
         }
         let has_new_password = password.is_some();
         let steps = steps(caller, edit, known, permissions, password);
@@ -217,25 +213,6 @@ impl Accounts {
                 .filter(|_| rules.is_reset || rules.removed.is_some())
                 .map(|_| PasswordHash::removal())),
         }
-    }
-
-    /// Fails unless every shard has the feature. Each has a copy of the accounts.
-    pub(super) async fn require(&self, needed: Feature, subject: &str) -> Result<(), Error> {
-        let mut level = u32::from(self.node.level().0);
-        if self.node.is_sharded() {
-            let map = self.shards.map()?;
-            let request = || StatusRequest { is_confirmed: true, ..StatusRequest::default() };
-            let statuses = map
-                .catalog
-                .shards
-                .iter()
-                .map(|shard| self.shards.status(shard, request(), self.config.deadline()));
-            level = try_join_all(statuses).await?.iter().map(|status| status.level).fold(level, u32::min);
-        }
-        if !needed.is_in(level) {
-            return Err(Error::Conflict(needed.requirement(subject).into()));
-        }
-        Ok(())
     }
 
     /// Makes the changes in one entry of the log, and notes them as [`AuditTrail::audited`] does.

@@ -10,7 +10,7 @@ use super::acl_rules::AclUser;
 use super::login::Accounts;
 use crate::auth::{Hidden, Password};
 use crate::commands::{is_absent, is_rule_name};
-use crate::model::{AccountChange, Feature, PasswordHash, Permissions, Principal, User, UserName};
+use crate::model::{AccountChange, PasswordHash, Permissions, Principal, User, UserName};
 use crate::raft;
 use crate::service::access::{DeclaredUser, DeclaredUsers};
 use crate::service::error::Error;
@@ -76,7 +76,7 @@ impl Accounts {
         let Some(configured) = self.access.configured.get() else { return Ok(()) };
         let changes = self.differences(&declared).await?;
         if !changes.is_empty() {
-            self.require(Feature::ExactAclRules, "a `user` directive").await?;
+            self.shards.check_floor(self.config.deadline()).await?;
             self.change_accounts(&Principal::Node.into(), changes).await?;
         }
         // This also waits until this node has the changes. Browser sessions end, because a password may have changed.

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::login::{Accounts, new_password, user_name};
 use crate::auth::Hidden;
-use crate::model::{AccountChange, Feature, Permissions, Principal};
+use crate::model::{AccountChange, Permissions, Principal};
 use crate::raft::Consistency;
 use crate::service::error::Error;
 
@@ -28,7 +28,6 @@ impl Accounts {
     }
 
     /// Makes an admin called `name` if there is no user. Returns once there is one. All nodes try, and one succeeds.
-    /// Below feature level 3 it waits until the level is raised.
     ///
     /// # Errors
     /// The name or the password is invalid. The node stays unready until somebody corrects the file.
@@ -49,10 +48,6 @@ impl Accounts {
             if barrier.is_ok() && self.node.has_users() {
                 return Ok(());
             }
-            if barrier.is_ok() && !self.node.level().has(Feature::Accounts) {
-                self.await_accounts().await;
-                continue;
-            }
             let (permissions, password) = (Permissions::ALL, Some(password.clone()));
             let change = AccountChange::AddUser { name: name.clone(), password, permissions };
             if barrier.is_ok() && self.account(&Principal::Node.into(), change).await.is_ok() {
@@ -63,28 +58,12 @@ impl Accounts {
         }
     }
 
-    /// Waits for the feature level that has accounts. Meanwhile a node that allows anonymous clients is ready, so that
-    /// a rolling upgrade can complete.
-    async fn await_accounts(&self) {
-        tracing::warn!(
-            "accounts need feature level 3: the admin is created after `kvorum cluster level raise`"
-        );
-        match self.lockout() {
-            Some(reason) => tracing::error!(reason, "the node is not ready"),
-            None => self.logins.awaits_admin.store(false, Ordering::Relaxed),
-        }
-        while !self.node.level().has(Feature::Accounts) {
-            tokio::time::sleep(AGAIN).await;
-        }
-    }
-
     /// Whether this node knows by now if the cluster has users.
     pub(crate) fn can_check_logins(&self) -> bool {
         if self.logins.awaits_default_user.load(Relaxed) {
             return false;
         }
-        // No admin comes while the feature level is too low, and the login reports that.
-        let awaits_admin = self.logins.awaits_admin.load(Relaxed) && self.lockout().is_none();
+        let awaits_admin = self.logins.awaits_admin.load(Relaxed);
         self.node.has_users() || self.node.contact().last_seen().is_some() && !awaits_admin
     }
 }

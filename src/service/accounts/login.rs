@@ -9,7 +9,7 @@ use crate::auth::{Hidden, Password, Presented, Secret};
 use crate::boxed::boxed;
 use crate::model::limits::MAX_LABEL_BYTES;
 use crate::model::{
-    AccountChange, Accounted, Command, CredentialId, CredentialKind, Feature, Mode, NewCredential, Outcome,
+    AccountChange, Accounted, Command, CredentialId, CredentialKind, Mode, NewCredential, Outcome,
     Permissions, Principal, Transaction, Ttl, User, UserId, UserName,
 };
 use crate::raft::{Consistency, Node};
@@ -89,14 +89,6 @@ impl Accounts {
         } else {
             self.door().must_log_in
         }
-    }
-
-    /// Why nobody can log in although everybody has to, if that is so.
-    pub(crate) fn lockout(&self) -> Option<&'static str> {
-        (self.access.requires_login() && !self.node.level().has(Feature::Accounts)).then_some(
-            "nobody can log in: auth.enabled needs feature level 3. Upgrade all members with auth.enabled = false, \
-             then run `kvorum cluster level raise --data-dir DIR`",
-        )
     }
 
     /// Begins a session, and returns it with its user. A wrong name is a wrong password too.
@@ -229,9 +221,6 @@ impl Accounts {
                 (user, accounts.is_empty())
             };
             let (user, is_unused) = self.node.accounts(consistency, self.config.deadline(), find).await?;
-            if let Some(reason) = self.lockout() {
-                return Err(Error::Conflict(reason.into()));
-            }
             if is_unused {
                 // There is nothing to guess, and clients of Redis may send a password out of habit.
                 return Err(Error::WrongPassword);
@@ -297,10 +286,6 @@ impl Accounts {
         changes: Vec<AccountChange>,
     ) -> Result<u64, Error> {
         boxed(async move {
-            if !self.node.level().has(Feature::Accounts) {
-                let what = "accounts need feature level 3: run `kvorum cluster level raise` first";
-                return Err(Error::Conflict(what.into()));
-            }
             let mode = if changes.len() > 1 { Mode::Multi } else { Mode::Each };
             let commands =
                 changes.into_iter().map(|change| Command::Account(self.keep_mark(change))).collect();

@@ -8,26 +8,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::watch;
-use tokio::time::{Instant, sleep, timeout, timeout_at};
+use tokio::time::{Instant, sleep};
 
 use super::own_pops::OwnPops;
 use super::patrol::{Conditions, Patrol};
 use crate::commands::{Call, Crossing, Requests, Terms, Turn};
 use crate::model::{Demand, Key, Placement, Principal, Timestamp};
-use crate::raft::message::{AwaitRequest, DemandMessage};
-use crate::raft::{self, Consistency, Node};
-use crate::service::error::Error;
+use crate::raft::{self, Node};
 use crate::service::failover::Failover;
 use crate::service::pubsub::{Hub, Place};
-use crate::service::shards::{MALFORMED, Shards};
+use crate::service::shards::Shards;
 use crate::service::watch::Subscriptions;
-
-/// How long the request of a node of version 0.1 waits here. That node cannot cancel it.
-const AWAIT_TIME: Duration = Duration::from_secs(1);
-
-/// Such a request keeps its place after its response until the key changes, at most for this time. Otherwise one element
-/// would wake the whole line.
-const TURN_TIME: Duration = Duration::from_millis(100);
 
 /// A waiter that sees others take the elements makes an attempt this often, because the leader may not know of it.
 const REMINDER_INTERVAL: Duration = Duration::from_millis(100);
@@ -143,22 +134,6 @@ impl BlockedClients {
         let part =
             |at| Vec::from_iter(before.iter().copied().chain([request.word(at)]).chain(request.words(end)));
         positions.into_iter().map(|at| Requests::of(&part(at))).collect()
-    }
-
-    /// Waits for the client of a node of version 0.1. Returns whether it should run its command.
-    pub(crate) async fn answer_await(&self, request: AwaitRequest, deadline: Instant) -> Result<bool, Error> {
-        self.node.barrier(Consistency::Linearizable, deadline).await?;
-        let demands = request.demands.into_iter().map(DemandMessage::decode).collect::<Option<_>>();
-        let mut waiter = self.node.waiters().waiter(demands.ok_or(MALFORMED)?, self.node.waiters().arrival());
-        waiter.park();
-        let deadline = deadline.min(Instant::now() + AWAIT_TIME);
-        while timeout_at(deadline, waiter.changed()).await.is_ok() {
-            if waiter.is_due() {
-                tokio::spawn(async move { timeout(TURN_TIME, waiter.changed()).await });
-                return Ok(true);
-            }
-        }
-        Ok(false)
     }
 
     /// Counts a client as blocked while the result lives.

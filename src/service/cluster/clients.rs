@@ -8,18 +8,13 @@ use tokio::time::Duration;
 use super::members::Members;
 use crate::boxed::boxed;
 use crate::raft::message::{ClientsReply, ClientsRequest};
-use crate::raft::{CallError, Rejection};
 
 const TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Why a member has given no reply.
+/// A member has given no reply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum NoReply {
-    #[error("node {0} did not respond")]
-    Unreachable(u64),
-    #[error("node {0} runs a version before 0.6")]
-    TooOld(u64),
-}
+#[error("node {0} did not respond")]
+pub(crate) struct NoReply(pub(crate) u64);
 
 impl Members {
     pub(crate) async fn ask_member(
@@ -27,10 +22,7 @@ impl Members {
         node: u64,
         request: ClientsRequest,
     ) -> Result<ClientsReply, NoReply> {
-        self.node.peers().ask_about_clients(node, request, TIMEOUT).await.map_err(|error| match error {
-            CallError::Refused(Rejection::Malformed) => NoReply::TooOld(node),
-            _ => NoReply::Unreachable(node),
-        })
+        self.node.peers().ask_about_clients(node, request, TIMEOUT).await.map_err(|_| NoReply(node))
     }
 
     /// The replies of the other members, in the order of their ids. A request for a `wanted` number of clients ends once
@@ -45,7 +37,7 @@ impl Members {
             boxed(async move {
                 let reply =
                     self.node.peers().unless_absent(node, self.ask_member(node, request.clone())).await;
-                (node, reply.unwrap_or(Err(NoReply::Unreachable(node))))
+                (node, reply.unwrap_or(Err(NoReply(node))))
             })
         };
         let others = self.node.peer_addresses().into_iter().map(|(node, _)| node).filter(|node| *node != own);

@@ -6,8 +6,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
 use crate::boxed::{boxed, try_join_all};
-use crate::model::{Class, EvictionRules, Feature, Principal, RuleTarget, Shard};
-use crate::raft::message::StatusRequest;
+use crate::model::{Class, EvictionRules, Principal, RuleTarget, Shard};
 use crate::raft::{ClassStats, Node};
 use crate::service::access::{AuditTrail, Authorizer};
 use crate::service::config::Config;
@@ -17,8 +16,6 @@ use crate::service::shards::{MALFORMED, Shards};
 
 /// How often a change asks a shard whether all its keys have their class.
 const CHECK_INTERVAL: Duration = Duration::from_millis(50);
-
-const CONFIRMED: StatusRequest = StatusRequest { is_confirmed: true, is_detailed: false };
 
 /// The rules, and the keys of each class in all shards.
 #[derive(Clone, Debug, Default)]
@@ -44,12 +41,10 @@ impl EvictionAdmin {
         self.node.registry().eviction_rules().clone()
     }
 
-    /// Asks every shard. Fails if one is down, or below the level of rules while there are several.
+    /// Asks every shard. Fails if one is down, or below the floor.
     pub(crate) async fn view(&self, principal: &Principal) -> Result<EvictionView, Error> {
         self.access.knows(principal)?;
-        if self.shards.is_split() {
-            self.check_levels("an eviction rule").await?;
-        }
+        self.check_floor().await?;
         let shards = self.all_shards()?;
         let replies = try_join_all(
             shards.iter().map(|shard| self.shards.eviction(shard.as_ref(), self.config.deadline())),
@@ -79,7 +74,8 @@ impl EvictionAdmin {
         class: Option<Class>,
     ) -> Result<EvictionView, Error> {
         let change = boxed(async {
-            self.check_levels("an eviction rule").await?;
+            // Nothing is stored while a shard is down.
+            self.view(&Principal::Node).await?;
             self.store_rule(target, class).await?;
             self.wait_for_shards().await.map_err(|error| Error::Unconfirmed(format!("the rule is stored, but may not hold for all keys yet; repeat the request to wait for that: {error}")))
         });
@@ -95,9 +91,7 @@ impl EvictionAdmin {
         if has_had_rules || self.node.is_sharded() {
             return Ok(());
         }
-        if !self.node.level().has(Feature::EvictionRules) {
-            tracing::warn!("{}", Feature::EvictionRules.requirement("store.eviction_rules"));
-        } else if self.shards.replace_eviction_rules(None, 0, rules.clone(), deadline).await? {
+        if self.shards.replace_eviction_rules(None, 0, rules.clone(), deadline).await? {
             tracing::info!("the cluster had no eviction rules, and takes those of store.eviction_rules");
         }
         Ok(())
@@ -137,22 +131,9 @@ impl EvictionAdmin {
         self.view(&Principal::Node).await
     }
 
-    /// Fails unless all shards have the feature level of eviction classes.
-    pub(crate) async fn check_levels(&self, feature: &str) -> Result<(), Error> {
-        for shard in self.all_shards()? {
-            let deadline = self.config.deadline();
-            let (status, subject) = match &shard {
-                Some(shard) => (
-                    self.shards.status(shard, CONFIRMED, deadline).await?,
-                    format!("for {feature}, shard {}", shard.id),
-                ),
-                None => (self.shards.status_here(CONFIRMED, deadline).await?, feature.to_owned()),
-            };
-            if !Feature::EvictionRules.is_in(status.level) {
-                return Err(Error::Conflict(Feature::EvictionRules.requirement(&subject).into()));
-            }
-        }
-        Ok(())
+    /// Fails unless all shards know eviction classes.
+    pub(crate) async fn check_floor(&self) -> Result<(), Error> {
+        self.shards.check_floor(self.config.deadline()).await
     }
 
     /// Shard 0 comes first. `None` is this cluster, if it is no shard.

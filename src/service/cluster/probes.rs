@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 use tokio::time::{Duration, Instant, sleep};
 
 use crate::boxed::join_all;
-use crate::model::{Feature, NodeId};
+use crate::model::NodeId;
 use crate::raft::Node;
 use crate::raft::message::Probe;
 
@@ -69,9 +69,6 @@ impl Probes {
     /// Notes a probe. Returns the leader if that is another node, and the client probes it and all other members that
     /// respond.
     pub(crate) async fn leader_for(&self, client: IpAddr, node: &Node) -> Option<NodeId> {
-        if !node.level().has(Feature::Probes) {
-            return None;
-        }
         let address = client.to_canonical().to_string();
         self.add(&address, Instant::now());
         let own = node.identity().1;

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use crate::boxed::boxed;
 use crate::commands::{Batch, Call, Lookup, Requests, Terms};
 use crate::model::{
-    Assignment, Command, Eviction, Feature, Mode, Outcome, Parameter, Policy, Prefixes, Principal, SETTINGS,
-    Setting, SettingType, SettingValue, Settings, SettingsChange, Storage, StoreLimits, Transaction,
+    Assignment, Command, Eviction, Mode, Outcome, Parameter, Policy, Prefixes, Principal, SETTINGS, Setting,
+    SettingType, SettingValue, Settings, SettingsChange, Storage, StoreLimits, Transaction,
 };
 use crate::raft::{Consistency, Node};
 use crate::service::access::{AuditTrail, Authorizer};
@@ -70,19 +70,16 @@ impl ClusterSettings {
         mut assignments: Vec<Assignment>,
     ) -> Result<(), Error> {
         boxed(async move {
-            // This node's copy of the level may be old.
+            // This node's copy of the settings may be old.
             self.node.barrier(Consistency::Linearizable, self.config.deadline()).await?;
-            let level = self.node.level();
             // Frameworks set the notifications at each start, which needs no entry in the log or the audit trail.
-            let may_skip = |setting: &Setting| {
-                setting.kind == SettingType::Events || setting.is_in_registry() && setting.since > level
-            };
-            assignments.retain(|(setting, value)| !may_skip(setting) || self.value(setting) != *value);
+            assignments.retain(|(setting, value)| {
+                setting.kind != SettingType::Events || self.value(setting) != *value
+            });
             for (setting, value) in &assignments {
                 setting
                     .check(value)
                     .map_err(|why| Error::InvalidArgument(format!("{} {why}", setting.label())))?;
-                setting.check_level(value, level).map_err(|why| Error::Conflict(why.into()))?;
             }
             self.access.administers(&caller.principal).await?;
             // Prefixes come last, because `redeliver-pops` clears them.
@@ -114,13 +111,7 @@ impl ClusterSettings {
             (_, SettingValue::Prefixes(prefixes)) if !prefixes.is_empty() => true,
             _ => self.value(setting) != *value,
         };
-        // A setting that needs a higher level fails, and must not hold up the memory limit.
-        let is_possible =
-            |(setting, value): &Assignment| setting.check_level(value, self.node.level()).is_ok();
-        let wanted = wanted.iter().map(|(setting, value)| (*setting, self.fit(setting, value.clone())));
-        let (possible, others) = wanted.filter(differs).partition(is_possible);
-        self.change(&Principal::Node.into(), possible).await?;
-        self.change(&Principal::Node.into(), others).await
+        self.change(&Principal::Node.into(), wanted.iter().cloned().filter(differs).collect()).await
     }
 
     /// Records that this node's configuration names `policy`, if that is the stored one. The policy then holds at a first
@@ -147,11 +138,6 @@ impl ClusterSettings {
         old.loss(new, store.bytes, store.keys)
     }
 
-    /// A value of this node's configuration, lowered to the maximum of the cluster's feature level.
-    pub(crate) fn fit(&self, setting: &Setting, value: SettingValue) -> SettingValue {
-        setting.fit_to(value, self.node.level())
-    }
-
     /// Gives the prefixes for redelivery to a server that is about to become a cluster. Once it has other voters, an empty
     /// list is the choice of an admin.
     pub(crate) async fn seed_prefixes(&self, prefixes: &Prefixes) -> Result<(), Error> {
@@ -161,10 +147,6 @@ impl ClusterSettings {
         }
         let setting = Setting::in_redis(b"redeliver-prefixes").ok_or(Error::Internal)?;
         let value = SettingValue::Prefixes(prefixes.clone());
-        if let Err(requirement) = setting.check_level(&value, self.node.level()) {
-            tracing::warn!("{requirement}");
-            return Ok(());
-        }
         self.change(&Principal::Node.into(), vec![(setting, value)]).await
     }
 
@@ -228,7 +210,7 @@ impl ClusterSettings {
 
     /// Records in this shard that its policy is named.
     async fn mark_policy(&self, context: &Context<'_>) -> Result<(), Error> {
-        if !self.node.level().has(Feature::Parameters) || self.parameter(Parameter::PolicyNamed).is_some() {
+        if self.parameter(Parameter::PolicyNamed).is_some() {
             return Ok(());
         }
         let requests = Requests::of(&[b"config", b"set", b"maxmemory-policy", b"1"]);

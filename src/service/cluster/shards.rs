@@ -9,7 +9,6 @@ use crate::raft::{Node, check_address};
 use crate::service::access::{AuditTrail, Authorizer};
 use crate::service::context::Requester;
 use crate::service::error::Error;
-use crate::service::levels::Levels;
 use crate::service::moves::{AddOptions, Admission, MoveView, Moves, ShardsView};
 
 /// The administration of shards.
@@ -17,7 +16,6 @@ pub(crate) struct Resharding {
     pub(in crate::service) node: Node,
     pub(in crate::service) access: Arc<Authorizer>,
     pub(in crate::service) audit: Arc<AuditTrail>,
-    pub(in crate::service) levels: Arc<Levels>,
     pub(in crate::service) moves: Moves,
 }
 
@@ -31,7 +29,6 @@ impl Resharding {
     ) -> Result<Admission, Error> {
         let add = async {
             check_address(address).map_err(|what| Error::InvalidArgument(format!("{address} {what}")))?;
-            self.levels.require_types("a second shard").await?;
             self.moves.add(address, options).await
         };
         self.change_shards(caller, "shard-add", address, options.is_dry_run, add).await

@@ -9,7 +9,6 @@
 //! A write cannot be repeated, so its replies need their memory first. The evaluation therefore gets a limit for
 //! replies. A command that would pass it does not run, and is sent again once the client's share has grown.
 
-use std::ops::ControlFlow;
 use std::pin::pin;
 
 use super::executor::Executor;
@@ -134,14 +133,7 @@ impl Executor {
         self.node.check_absences(terms);
         terms.takes_tail = false;
         terms.free_bytes = self.node.memory().free_bytes();
-        let batch = if self.levels.is_legacy() {
-            match boxed(self.admit_legacy_commands(context, calls, terms)).await? {
-                ControlFlow::Break(replies) => return Ok(replies),
-                ControlFlow::Continue(batch) => batch,
-            }
-        } else {
-            Batch::new(calls, terms.clone())
-        };
+        let batch = Batch::new(calls, terms.clone());
         self.failover.wait_for_leader(context).await?;
         let options = context.write_options();
         let write = pin!(self.node.writes().evaluate(batch, &options));

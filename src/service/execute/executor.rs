@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use super::legacy_locks::EditLocks;
 use crate::boxed::boxed;
 use crate::model::{Answer, Command, Denial, Listing, Outcome, Principal, Query, Timestamp, Transaction};
 use crate::raft::{Consistency, KeyScan, Node, Read, Reply};
@@ -10,7 +9,6 @@ use crate::service::access::{AuditTrail, Authorizer};
 use crate::service::context::Context;
 use crate::service::error::Error;
 use crate::service::failover::Failover;
-use crate::service::levels::Levels;
 use crate::service::shards::Shards;
 use crate::service::stats::Counters;
 
@@ -20,10 +18,8 @@ pub(crate) struct Executor {
     pub(in crate::service) access: Arc<Authorizer>,
     pub(in crate::service) audit: Arc<AuditTrail>,
     pub(in crate::service) failover: Arc<Failover>,
-    pub(in crate::service) levels: Arc<Levels>,
     pub(in crate::service) shards: Arc<Shards>,
     pub(in crate::service) counters: Arc<Counters>,
-    pub(in crate::service) edits: EditLocks,
 }
 
 impl Executor {
@@ -35,9 +31,6 @@ impl Executor {
         consistency: Consistency,
     ) -> Result<Read, Error> {
         self.access.check_staleness(consistency)?;
-        if self.levels.is_legacy() {
-            boxed(self.admit_legacy_read(query)).await?;
-        }
         let mut read = self.node.peek_keys(context.principal, query, consistency, context.deadline).await?;
         self.node.clock_offset().results_to_wall(
             std::slice::from_mut(&mut read.answer),
@@ -67,9 +60,6 @@ impl Executor {
     ) -> Result<Reply, Error> {
         if !self.is_on_time() {
             transaction = boxed(self.in_cluster_time(context, transaction)).await?;
-        }
-        if self.levels.is_legacy() {
-            boxed(self.admit_legacy_write(&transaction, &reads)).await?;
         }
         let needs_look = transaction.principal != Principal::Anonymous || self.node.has_users();
         if needs_look && self.refusal(&transaction, &reads).is_some() {
@@ -139,9 +129,4 @@ fn denied(answer: &Answer) -> Option<Denial> {
         Answer::Many(answers) => answers.iter().find_map(denied),
         Answer::Value(_) | Answer::Item(_) | Answer::Page(_) | Answer::Collection(_) => None,
     }
-}
-
-/// The longest value that the store takes.
-pub(crate) fn max_value_bytes(node: &Node) -> u64 {
-    node.max_value_bytes().min(node.level().max_value_bytes())
 }

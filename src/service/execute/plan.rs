@@ -7,7 +7,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::vec;
 
-use super::executor::{Executor, max_value_bytes};
+use super::executor::Executor;
 use super::job::Job;
 use super::read_limit::value_bytes;
 use crate::commands::{
@@ -15,8 +15,8 @@ use crate::commands::{
 };
 use crate::model::limits::{MAX_TRANSACTION_BYTES, MAX_TRANSACTION_COMMANDS, MAX_VALUE_BYTES};
 use crate::model::{
-    Answer, Check, Command, Condition, FailedCheck, Feature, Key, Mode, Outcome, Query, Rules, StoreLimits,
-    Timestamp, Transaction, TransactionTooLarge, Version,
+    Answer, Check, Command, Condition, FailedCheck, Key, Mode, Outcome, Query, Rules, StoreLimits, Timestamp,
+    Transaction, TransactionTooLarge, Version,
 };
 use crate::raft::Reply;
 use crate::service::error::Error;
@@ -152,12 +152,7 @@ impl Executor {
             return None;
         }
         let (mut plan, mut shapes) =
-            (Plan::new(max_value_bytes(&self.node), self.node.level()), Vec::with_capacity(calls.len()));
-        if !plan.level.has(Feature::LongKeys)
-            && calls.iter().any(|call| call.check_key_lengths(plan.level).is_err())
-        {
-            return None;
-        }
+            (Plan::new(self.node.max_value_bytes()), Vec::with_capacity(calls.len()));
         if calls.first().is_some_and(|call| call.spec.writes()) {
             plan.commands = Vec::with_capacity(calls.len());
         } else {
@@ -165,26 +160,24 @@ impl Executor {
         }
         for call in calls {
             let shape = call.spec.planner?(&call.request, &mut plan).transpose()?;
-            if shape.is_err() && call.with_invalid_keys(plan.level).is_some() {
+            if shape.is_err() && call.with_invalid_keys().is_some() {
                 return None;
             }
             shapes.push(shape);
         }
         // Only a round takes more commands at once than a transaction of the log.
         let is_short = plan.commands.len() + terms.watched.len() <= MAX_TRANSACTION_COMMANDS;
-        let fits = match (terms.is_atomic, plan.is_unit) {
-            (true, _) => is_short || !plan.level.has(Feature::Rounds),
-            (false, true) => is_short,
+        let fits = if terms.is_atomic || plan.is_unit {
+            is_short
+        } else {
             // The tag of another shard covers one transaction.
-            (false, false) => terms.takes_tail || fitting(&plan.commands) == plan.commands.len(),
+            terms.takes_tail || fitting(&plan.commands) == plan.commands.len()
         };
         // A shard takes a clear only in a round.
         let clears_shard = self.node.is_sharded() && plan.commands.contains(&Command::Clear);
-        let is_too_large = plan.level.has(Feature::MultiSizeCheck)
-            && plan.commands.iter().any(|command| command.exceeds(plan.max_value_bytes));
+        let is_too_large = plan.commands.iter().any(|command| command.exceeds(plan.max_value_bytes));
         // Only a round can be staged. The buffer bounds the size of the commands, and takes no time to measure.
         let is_long = calls.first().is_some_and(|call| call.request.buffer_bytes() as u64 > MAX_VALUE_BYTES)
-            && plan.level.has(Feature::LongValues)
             && !plan.commands.is_empty()
             && (plan.is_unit
                 || terms.is_atomic
@@ -362,8 +355,7 @@ mod tests {
     /// Goal: the work of a long DEL is linear, because no transaction copies the commands after it.
     #[test]
     fn a_transaction_leaves_the_later_commands_in_place() {
-        let delete =
-            Command::Delete { key: Key::parse(b"k".to_vec()).unwrap(), condition: Condition::Always };
+        let delete = Command::Delete { key: Key::new(b"k".to_vec()).unwrap(), condition: Condition::Always };
         let mut left = vec![delete; 2 * MAX_TRANSACTION_COMMANDS + 1].into_iter();
         let second = left.as_slice()[MAX_TRANSACTION_COMMANDS..].as_ptr();
         assert_eq!(next_transaction(&mut left, false).len(), MAX_TRANSACTION_COMMANDS);

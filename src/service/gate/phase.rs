@@ -283,14 +283,12 @@ impl Gate {
             Ok(kv) if kv.node.awaits_replacement() => Some(Error::Unavailable(
                 "the node does not vote until it has replaced the lost member of its name",
             )),
-            // Before the lockout: a node that is still joining does not know the feature level of its cluster.
-            Ok(kv) if !kv.node.status().ready => {
-                Some(if kv.is_out_of_disk() { DISK_FULL } else { NOT_READY })
-            }
-            Ok(kv) => {
-                let is_waiting = !kv.is_ready() || self.preparing.load(Ordering::Relaxed);
-                kv.accounts.lockout().map(Error::Unavailable).or(is_waiting.then_some(NOT_READY))
-            }
+            Ok(kv) if !kv.node.status().ready => Some(match kv.node.floor_obstacle() {
+                Some(obstacle) => Error::Unreachable(obstacle),
+                None if kv.is_out_of_disk() => DISK_FULL,
+                None => NOT_READY,
+            }),
+            Ok(kv) => (!kv.is_ready() || self.preparing.load(Ordering::Relaxed)).then_some(NOT_READY),
         }
     }
 }

@@ -210,14 +210,11 @@ impl Kv {
                     .executor
                     .list_covering(&context.acting_as(&principal), &scan, request.digest, consistency)
                     .await?;
-                ShardReply::List(ListReply::encode(page, self.node.level()))
+                ShardReply::List(ListReply::encode(page))
             }
             ShardCall::Content(work) => ShardReply::Records(self.keys.answer_content(context, &work).await?),
             ShardCall::LastIds(work) => ShardReply::Records(self.keys.answer_last_ids(context, &work).await?),
             ShardCall::Gone(key) => ShardReply::Gone(self.keys.answer_gone(&key.decode().ok_or(MALFORMED)?)),
-            ShardCall::Await(request) => {
-                ShardReply::Flag(self.blocked.answer_await(request, context.deadline).await?)
-            }
             ShardCall::Watch(request) => {
                 ShardReply::Watch(self.watches.answer_watch(request, context.deadline).await?)
             }

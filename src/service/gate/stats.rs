@@ -13,7 +13,7 @@ use tokio::time::Instant;
 use super::phase::Gate;
 use crate::boxed::join_all;
 use crate::history::{Durations, FIGURES, FullSample, Sample};
-use crate::model::{Feature, NodeId, Principal, Shard, ShardId, Timestamp};
+use crate::model::{NodeId, Principal, Shard, ShardId, Timestamp};
 use crate::raft::message::{CompactionRequest, HistoryEntry, ShardCall, ShardStats};
 use crate::raft::{StatsReply, StatsRequest, StatsSample};
 use crate::service::context::{Context, Requester};
@@ -53,7 +53,7 @@ pub(crate) struct ClusterStats {
     pub(crate) now: Timestamp,
     /// Members that sent no samples.
     pub(crate) unresponsive: Vec<(ShardId, NodeId)>,
-    /// Shards that sent nothing, and why. [`Error::Conflict`] means that the feature level is too low to ask.
+    /// Shards that sent nothing, and why.
     pub(crate) missing: Vec<(ShardId, Error)>,
     /// The keys with a TTL.
     pub(crate) expiring: u64,
@@ -280,11 +280,6 @@ impl Kv {
     async fn stats_of(&self, shard: &Shard, request: StatsRequest) -> Result<ShardStats, Error> {
         if self.shards.is_own(shard) {
             return Ok(self.shard_stats(request, None).await);
-        }
-        if !self.node.level().has(Feature::ShardStats) {
-            return Err(Error::Conflict(
-                Feature::ShardStats.requirement("reading the stats of another shard").into(),
-            ));
         }
         let context = Context::of_node(Instant::now() + SHARD_TIMEOUT);
         reply_of!(self.shards.call(&context, shard, ShardCall::Stats(request)).await?, Stats)

@@ -88,7 +88,6 @@ impl Keys {
         self.access.admits(&caller.principal)?;
         let calls = requests.iter().map(|request| call(request.in_database(database)));
         let calls = calls.collect::<Result<Vec<_>, _>>()?;
-        self.levels.require_database(database).await?;
         let terms = Terms {
             principal: caller.principal,
             protocol,

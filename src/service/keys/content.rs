@@ -17,7 +17,7 @@ use crate::raft::message::{GoneReply, KeyMessage, RecordsReply, ShardCall, Work}
 use crate::raft::{Collection, Consistency, Gone, Value};
 use crate::service::context::{Context, Requester};
 use crate::service::error::Error;
-use crate::service::execute::{call, check, max_value_bytes, read_limit};
+use crate::service::execute::{call, check, read_limit};
 use crate::service::request::{Entry, Removal, remaining};
 use crate::service::shards::{MALFORMED, consistency_code, consistency_of, imports, reply_of};
 
@@ -55,7 +55,6 @@ impl Keys {
     ) -> Result<Content, Error> {
         let timed = self.begin(&self.counters.get, "get", caller, Some(key));
         let context = &timed.context;
-        self.levels.require_database(key.database()).await?;
         let call = || {
             let mut work = Work::encode_read(caller.principal, &Query::Get(key.clone()));
             work.consistency = consistency_code(consistency);
@@ -201,7 +200,6 @@ impl Keys {
         let requests = Requests { ends: ends.collect(), ..Requests::of(&commands.concat()) };
         let calls = requests.iter().map(|request| call(request.in_database(key.database())));
         let calls = calls.collect::<Result<Vec<_>, _>>()?;
-        self.levels.require_types("a collection").await?;
         let watched = version.map(|version| (key.clone(), version)).into_iter().collect();
         let terms = Terms { principal: caller.principal, is_atomic: true, watched, ..Terms::default() };
         let operation = calls.first().map_or("", |call| call.spec.name);
@@ -213,7 +211,7 @@ impl Keys {
             Err(Error::InvalidArgument(_))
                 if replies.failure().is_some_and(|failure| failure.code == Code::ValueTooLarge) =>
             {
-                Err(Error::ValueTooLarge { limit_bytes: max_value_bytes(&self.node) })
+                Err(Error::ValueTooLarge { limit_bytes: self.node.max_value_bytes() })
             }
             checked => checked.map(|()| !replies.saw_change),
         }

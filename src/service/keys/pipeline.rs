@@ -11,7 +11,6 @@ use crate::model::{Database, Key, Listing, Query, Timestamp, Transaction};
 use crate::raft::{Consistency, KeyScan, Read, Reply};
 use crate::service::context::{Context, Requester};
 use crate::service::error::Error;
-use crate::service::execute::{Draft, Edit, Edited};
 use crate::service::stats::Counters;
 
 impl Keys {
@@ -61,7 +60,6 @@ impl Keys {
         boxed(async move {
             let timed = self.time("scan", caller, None);
             let context = &timed.context;
-            self.levels.require_database(scan.database).await?;
             Counters::bump(&self.counters.scan);
             match self.node.is_sharded() {
                 true => boxed(self.router.route(context)?.list(scan, consistency)).await,
@@ -117,23 +115,6 @@ impl Keys {
         let read = self.router.peek(context, query, consistency, true).await?;
         self.node.note_use(&read.answer);
         Ok(read)
-    }
-
-    /// Runs `task` on the keys that it asks for, and proposes its changes. `task` may run several times, so it must
-    /// begin anew each time.
-    ///
-    /// # Errors
-    /// [`Error::Overloaded`] if others change the same keys until the deadline, [`Error::Conflict`] if they do so in
-    /// every allowed attempt. After every error but [`Error::UnknownOutcome`], nothing was changed.
-    pub(crate) async fn edit<T>(
-        &self,
-        caller: &Requester,
-        edit: Edit<'_>,
-        task: impl FnMut(&mut Draft) -> T + Send,
-    ) -> Result<Edited<T>, Error> {
-        let timed = self.time(edit.operation, caller, None);
-        let context = &timed.context;
-        self.executor.edit_keys(context, edit, Vec::new(), task).await
     }
 
     /// Waits until the budget has `bytes` for a reply that a front-end collects from several reads.

@@ -2,11 +2,11 @@
 
 use super::batch::{Guesses, Planned, Step, StepDone};
 use super::strings::Keys;
-use crate::model::{Answer, Feature, Query, Timestamp};
+use crate::model::{Answer, Query, Timestamp};
 use crate::raft::{Consistency, Reply};
 use crate::service::context::{Context, Requester};
 use crate::service::error::Error;
-use crate::service::execute::{max_value_bytes, read_limit};
+use crate::service::execute::read_limit;
 
 impl Keys {
     /// Does all steps or none. A batch that only reads is one linearizable read.
@@ -23,9 +23,7 @@ impl Keys {
         let (plan, reply) = loop {
             let kept = if guesses.is_empty() { Vec::new() } else { steps.clone() };
             let mut planned = Planned::new(&caller.principal, steps, &guesses)?;
-            if self.node.level().has(Feature::Collections) {
-                planned.require_strings();
-            }
+            planned.require_strings();
             let only_reads = planned.only_reads();
             let Planned { plan, transaction, reads } = planned;
             let reply = if only_reads {
@@ -44,7 +42,7 @@ impl Keys {
         for answer in &reply.answers {
             self.counters.looked_up(!matches!(answer, Answer::Value(None)));
         }
-        match (plan.results(reply, max_value_bytes(&self.node)), first_key) {
+        match (plan.results(reply, self.node.max_value_bytes()), first_key) {
             (Err(Error::OutOfMemory(_)), Some(key)) => Err(self.full_store(&key)),
             (results, _) => results,
         }

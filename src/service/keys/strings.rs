@@ -15,9 +15,8 @@ use crate::service::access::{AuditTrail, Authorizer};
 use crate::service::config::Config;
 use crate::service::context::{Context, Requester};
 use crate::service::error::{Error, NOT_AN_INTEGER, OVERFLOW};
-use crate::service::execute::{Executor, max_value_bytes};
+use crate::service::execute::Executor;
 use crate::service::failover::Failover;
-use crate::service::levels::Levels;
 use crate::service::request::{
     Countdown, Delete, Describe, Entry, Expire, Get, Incr, Page, Precondition, Put, Scan, Sum, Written,
     remaining,
@@ -33,7 +32,6 @@ pub(crate) struct Keys {
     pub(in crate::service) access: Arc<Authorizer>,
     pub(in crate::service) audit: Arc<AuditTrail>,
     pub(in crate::service) failover: Arc<Failover>,
-    pub(in crate::service) levels: Arc<Levels>,
     pub(in crate::service) shards: Arc<Shards>,
     pub(in crate::service) executor: Arc<Executor>,
     pub(in crate::service) router: Arc<Router>,
@@ -87,7 +85,7 @@ impl Keys {
         match only(self.attempt(context, condition, set).await?.outcomes)? {
             Outcome::Written { version, created, .. } => Ok(Written { version, created }),
             Outcome::Unmet { version } => Err(Error::PreconditionFailed { version }),
-            Outcome::ValueTooLarge => Err(Error::ValueTooLarge { limit_bytes: max_value_bytes(&self.node) }),
+            Outcome::ValueTooLarge => Err(Error::ValueTooLarge { limit_bytes: self.node.max_value_bytes() }),
             Outcome::OutOfMemory => Err(self.full_store(&key)),
             _ => Err(Error::unexpected("the outcome of a put")),
         }

@@ -70,7 +70,6 @@ impl Kv {
     }
 
     /// Makes an admin called `name` if there is no user. Returns once there is one. All nodes try, and one succeeds.
-    /// Below feature level 3 it waits until the level is raised.
     pub async fn begin_with_admin(&self, name: &str, password: Hidden<String>) -> Result<(), Error> {
         self.accounts.begin_with_admin(name, password).await
     }

@@ -6,7 +6,6 @@ use super::parts::Kv;
 use crate::model::{Database, Principal, Query, Transaction};
 use crate::raft::{Consistency, Read, Reply};
 use crate::service::error::Error;
-use crate::service::execute::{Draft, Edit, Edited};
 use crate::service::keys::{DeletePrefix, Step, StepDone, Tally};
 use crate::service::request::{
     Countdown, Delete, Describe, Entry, Expire, Get, Incr, Page, Put, Scan, Sum, Written,
@@ -52,17 +51,6 @@ impl Kv {
     /// Removes every key of database 0. Returns how many there were.
     pub async fn clear(&self, principal: &Principal) -> Result<u64, Error> {
         self.keys.clear(&principal.into()).await
-    }
-
-    /// Runs `task` on the keys that it asks for, and proposes its changes. `task` may run several times, so it must
-    /// begin anew each time.
-    pub async fn edit<T>(
-        &self,
-        principal: &Principal,
-        edit: Edit<'_>,
-        task: impl FnMut(&mut Draft) -> T + Send,
-    ) -> Result<Edited<T>, Error> {
-        self.keys.edit(&principal.into(), edit, task).await
     }
 
     /// Answers a query, or many to one state. `operation` is its name in the slow log. With `is_use`, the keys count as

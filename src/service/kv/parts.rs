@@ -15,7 +15,6 @@ use crate::service::config::Config;
 use crate::service::execute::Executor;
 use crate::service::failover::Failover;
 use crate::service::keys::Keys;
-use crate::service::levels::Levels;
 use crate::service::moves::Moves;
 use crate::service::pubsub::Hub;
 use crate::service::redis_process::RedisProcess;
@@ -40,7 +39,6 @@ pub struct Kv {
     pub(crate) access: Arc<Authorizer>,
     pub(crate) audit: Arc<AuditTrail>,
     pub(crate) failover: Arc<Failover>,
-    pub(crate) levels: Arc<Levels>,
     pub(crate) shards: Arc<Shards>,
     /// Present if the node runs as `redis-server`.
     pub(crate) redis: Option<Arc<dyn RedisProcess>>,
@@ -100,14 +98,12 @@ impl Kv {
                 node: node.clone(),
                 access: keys.access.clone(),
                 audit: keys.audit.clone(),
-                levels: keys.levels.clone(),
                 moves: Moves::new(node.clone(), keys.shards.clone(), config.request_timeout),
             },
             backups: Backups::new(node.clone(), keys.shards.clone(), keys.audit.clone()),
             access: keys.access.clone(),
             audit: keys.audit.clone(),
             failover: keys.failover.clone(),
-            levels: keys.levels.clone(),
             shards: keys.shards.clone(),
             executor: keys.executor.clone(),
             redis: None,
@@ -126,7 +122,6 @@ fn keys(node: &Node, config: Config, past: Option<Arc<StatsHistory>>, quorum_tim
     let audit = Arc::new(AuditTrail { access: access.clone(), logins: Arc::default(), past: past.clone() });
     audit.logins.passwords.limit(node.memory().sizing().password_hashes());
     let failover = Arc::new(Failover { node: node.clone(), config, quorum_timeout });
-    let levels = Arc::new(Levels { node: node.clone(), config });
     let shards = Arc::new(Shards::new(node.clone(), quorum_timeout));
     let counters = Arc::<Counters>::default();
     let executor = Arc::new(Executor {
@@ -134,10 +129,8 @@ fn keys(node: &Node, config: Config, past: Option<Arc<StatsHistory>>, quorum_tim
         access: access.clone(),
         audit: audit.clone(),
         failover: failover.clone(),
-        levels: levels.clone(),
         shards: shards.clone(),
         counters: counters.clone(),
-        edits: Default::default(),
     });
     let router = Arc::new(Router {
         node: node.clone(),
@@ -146,19 +139,7 @@ fn keys(node: &Node, config: Config, past: Option<Arc<StatsHistory>>, quorum_tim
         parcels: Arc::new(Parcels::new(shards.clone())),
         executor: executor.clone(),
     });
-    Keys {
-        node: node.clone(),
-        config,
-        access,
-        audit,
-        failover,
-        levels,
-        shards,
-        executor,
-        router,
-        counters,
-        past,
-    }
+    Keys { node: node.clone(), config, access, audit, failover, shards, executor, router, counters, past }
 }
 
 fn accounts(keys: &Keys) -> Accounts {
@@ -191,7 +172,6 @@ fn watches(keys: &Arc<Keys>, watchers: Arc<Watchers>) -> Watches {
         node: keys.node.clone(),
         config: keys.config,
         access: keys.access.clone(),
-        levels: keys.levels.clone(),
         shards: keys.shards.clone(),
         router: keys.router.clone(),
         keys: keys.clone(),

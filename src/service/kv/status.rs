@@ -6,11 +6,10 @@ use std::time::Duration;
 use super::parts::Kv;
 use crate::history::{Durations, Sample, Slow, SlowDetails};
 use crate::model::limits::MAX_VALUE_BYTES;
-use crate::model::{Database, Feature, Level, Policy, Principal, Timestamp};
+use crate::model::{Database, Level, Policy, Principal, Timestamp};
 use crate::raft::{Base, Saves};
 use crate::service::caller::Caller;
 use crate::service::error::Error;
-use crate::service::execute::max_value_bytes;
 use crate::service::stats::{Log, NO_HISTORY, Operations, Series, Stats, StatsHistory};
 use crate::telemetry;
 
@@ -20,11 +19,6 @@ impl Kv {
         self.access.knows(principal)?;
         let status = self.node.status();
         Ok((status.level, status.max_level))
-    }
-
-    /// The level that commands must keep to.
-    pub fn level_in_force(&self) -> Level {
-        self.node.level()
     }
 
     /// The eviction policy, as this node has it.
@@ -80,11 +74,6 @@ impl Kv {
     pub(crate) fn databases(&self, principal: &Principal) -> Result<Vec<(Database, u64, u64)>, Error> {
         self.access.knows(principal)?;
         Ok(self.node.readings().databases())
-    }
-
-    /// Whether this node knows that the cluster has collections and databases.
-    pub(crate) fn has_types(&self) -> bool {
-        self.node.level().has(Feature::Collections)
     }
 
     /// Changes this node's log level until it stops. Returns the old level.
@@ -198,7 +187,7 @@ impl Kv {
     /// The longest value that a front-end must read. It may refuse longer ones. Only Redis commands can write a value
     /// above [`MAX_VALUE_BYTES`].
     pub fn max_value_bytes(&self) -> u64 {
-        max_value_bytes(&self.node).min(MAX_VALUE_BYTES)
+        self.node.max_value_bytes().min(MAX_VALUE_BYTES)
     }
 
     /// Whether this node has the memory to receive a long request of `bytes`. It may wait briefly for that.

@@ -8,12 +8,13 @@ use tokio::time::{Instant, sleep};
 use super::catalog::{DETAILS, Moves, addresses, check_rules_at_rest, conflict, state_of};
 use crate::boxed::join_all;
 use crate::model::{
-    Catalog, Feature, Level, Operation, Outcome, Phase, RegistryChange, Rule, Shard, ShardId, ShardState,
-    SlotSet, Version,
+    Catalog, Level, Operation, Outcome, Phase, RegistryChange, Rule, Shard, ShardId, ShardState, SlotSet,
+    Version,
 };
 use crate::raft::message::StatusReply;
 use crate::raft::{CallError, Rejection};
 use crate::service::error::Error;
+use crate::service::shards::require_floor;
 
 /// How long a request waits until its shard is active. The admission goes on afterwards.
 const ADMISSION_TIMEOUT: Duration = Duration::from_secs(20);
@@ -176,18 +177,13 @@ impl Moves {
         if has_joined {
             self.shards.copy_accounts_to(shard, Instant::now() + ADMISSION_TIMEOUT).await?;
             self.shards.copy_policy_to(shard, self.patience()).await?;
-            let has_seeds = self.node.level().has(Feature::RegistryOperations);
-            if has_seeds {
-                // The new shard may have seeds of its own.
-                self.change_shard(shard, Operation::Registry(RegistryChange::Redelivery(false))).await?;
-            }
+            // The new shard may have seeds of its own.
+            self.change_shard(shard, Operation::Registry(RegistryChange::Redelivery(false))).await?;
             for change in self.node.registry().changes().collect::<Vec<_>>() {
                 self.change_shard(shard, Operation::Registry(change)).await?;
             }
-            self.copy_libraries_to(shard).await?;
-            if has_seeds {
-                self.shards.copy_eviction_rules(Some(shard), self.patience()).await?;
-            }
+            self.shards.copy_libraries_to(shard, self.patience()).await?;
+            self.shards.copy_eviction_rules(Some(shard), self.patience()).await?;
         }
         let is_meant = |listed: &Shard| listed.cluster == shard.cluster && listed.phase == Phase::Joining;
         self.amend(|catalog| {
@@ -210,6 +206,7 @@ impl Moves {
         AddOptions { is_dry_run, is_forced }: AddOptions,
     ) -> Result<(), Error> {
         let (id, cluster) = (theirs.id, u128::from(status.cluster));
+        require_floor(&format!("the restored shard {id}"), status)?;
         self.shards.learn(&theirs.catalog, theirs.is_move_done(), false);
         let highest = self.survey(id, cluster, is_forced).await?.max(status.revision);
         let revision = highest + Version(highest).restore_step(self.node.now().0);
@@ -257,12 +254,8 @@ impl Moves {
         }
         if id != ShardId::FIRST {
             self.shards.copy_accounts_to(listed, self.patience()).await?;
-            if Feature::Functions.is_in(status.level) {
-                self.copy_libraries_to(listed).await?;
-            }
-            if Feature::EvictionRules.is_in(status.level) && self.node.level().has(Feature::EvictionRules) {
-                self.shards.copy_eviction_rules(Some(listed), self.patience()).await?;
-            }
+            self.shards.copy_libraries_to(listed, self.patience()).await?;
+            self.shards.copy_eviction_rules(Some(listed), self.patience()).await?;
         }
         self.spread(&catalog, &catalog).await;
         Ok(())
@@ -278,14 +271,6 @@ impl Moves {
             )));
         }
         Ok(())
-    }
-
-    /// Replaces the libraries that a cluster has brought along.
-    async fn copy_libraries_to(&self, shard: &Shard) -> Result<(), Error> {
-        if !self.node.level().has(Feature::Functions) {
-            return Ok(());
-        }
-        self.shards.copy_libraries_to(shard, self.patience()).await
     }
 
     /// As the leader of shard 0: tells the shards that have missed its readmission, and so still ask its old nodes.

@@ -136,8 +136,8 @@ impl Moves {
         let status = self.details(target).await?;
         let theirs = state_of(&status).ok_or_else(|| Halt::Retry("the target is not a shard yet".into()))?;
         if status.level != u32::from(self.node.level().0) {
-            return Err(Halt::Fail(format!(
-                "shards {} and {} have different feature levels",
+            return Err(Halt::Retry(format!(
+                "shards {} and {} have different feature levels: upgrade or raise the lower one",
                 state.id, target.id
             )));
         }

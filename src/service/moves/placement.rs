@@ -16,9 +16,10 @@ use tokio::time::{Instant, sleep};
 
 use super::catalog::{Moves, check_rules_at_rest, conflict, state_of};
 use crate::boxed::{join_all, try_join_all};
-use crate::model::{Catalog, Feature, KeyScope, Operation, Outcome, Phase, Placement, Rule, Rules, Shard};
+use crate::model::{Catalog, KeyScope, Operation, Outcome, Phase, Placement, Rule, Rules, Shard};
 use crate::raft::message::StatusRequest;
 use crate::service::error::Error;
+use crate::service::shards::require_floor;
 
 /// How long a shard may take to count its keys.
 const COUNT_TIMEOUT: Duration = Duration::from_secs(60);
@@ -59,7 +60,7 @@ impl Moves {
             Ok(Arc::new(Catalog { epoch: catalog.epoch + 1, ..catalog.clone() }))
         };
         let draft = propose(&mut Catalog::clone(&current))?;
-        self.check_levels(&draft).await?;
+        self.check_shards(&draft).await?;
         self.check_keys(&draft).await?;
         if !is_dry_run {
             self.become_shard().await?;
@@ -114,20 +115,13 @@ impl Moves {
         }
     }
 
-    async fn check_levels(&self, catalog: &Catalog) -> Result<(), Error> {
+    async fn check_shards(&self, catalog: &Catalog) -> Result<(), Error> {
         let checks = catalog.shards.iter().map(|shard| async move {
             let status = self.details(shard).await?;
             if status.is_detached {
                 return conflict(format!("shard {} must be readmitted first", shard.id));
             }
-            if !Feature::PlacementRules.is_in(status.level) {
-                return conflict(format!(
-                    "shard {}: {}",
-                    shard.id,
-                    Feature::PlacementRules.requirement("a placement rule")
-                ));
-            }
-            Ok(())
+            require_floor(&format!("shard {}", shard.id), &status)
         });
         try_join_all(checks).await.map(drop)
     }
@@ -157,14 +151,12 @@ impl Moves {
             let request = StatusRequest { is_confirmed: false, is_detailed: true };
             self.shards.introduce(&address, request, Instant::now() + MEMBER_TIMEOUT).await.ok()?.ok()
         });
-        let (mut recent, mut total) = (self.shards.cross_slot.recent(), 0);
+        let mut recent = self.shards.cross_slot.recent();
         for status in join_all(statuses).await.into_iter().flatten() {
-            // Version 0.1 sends only the number.
-            total += if status.crossings.is_empty() { status.cross_slot_requests } else { 0 };
             recent.extend(status.crossings.into_iter().map(|kind| (kind.clone().decode(), kind.count)));
         }
         recent.retain(|(crossing, _)| !crossing.is_allowed_by(rules));
-        total += recent.iter().map(|(_, count)| count).sum::<u64>();
+        let total = recent.iter().map(|(_, count)| count).sum::<u64>();
         let mut scopes: Vec<_> = recent.into_iter().map(|(crossing, _)| crossing.scope).collect();
         scopes.sort();
         let mut needed: Vec<Rule> = Vec::new();

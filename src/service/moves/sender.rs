@@ -181,7 +181,7 @@ impl<'a> Sender<'a> {
         let mut names = (0..MAX_NAME_ATTEMPTS)
             .map(|number| [start, format!(":moving:{boot:016x}:{number}").as_bytes()].concat());
         let name = names.find(|name| map.catalog.rules.slot(key.database(), name).is_in(self.slots));
-        let name = name.and_then(|name| Key::parse(name).ok());
+        let name = name.and_then(|name| Key::new(name).ok());
         Ok(name
             .ok_or(Halt::Fail("no temporary name fits the hash slots of a long value".into()))?
             .in_database(key.database()))
@@ -260,7 +260,7 @@ impl<'a> Sender<'a> {
                     return Err(retry("a database was flushed"));
                 }
                 if map.catalog.rules.slot(header.database, key).is_in(self.slots) {
-                    self.changed.extend(Key::parse(key.to_vec()).map(|key| key.in_database(header.database)));
+                    self.changed.extend(Key::new(key.to_vec()).map(|key| key.in_database(header.database)));
                 }
             }
             self.index += 1;

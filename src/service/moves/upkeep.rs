@@ -6,7 +6,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::catalog::Moves;
 use crate::boxed::join_all;
-use crate::model::{Address, Catalog, Feature, Phase, ShardId};
+use crate::model::{Address, Catalog, Phase, ShardId};
 use crate::service::error::Error;
 
 /// How often a node probes each other shard, and a leader checks its duties.
@@ -58,9 +58,7 @@ impl Moves {
         if is_leader && !is_first {
             self.store_catalog().await?;
             self.shards.copy_accounts(self.patience()).await?;
-            if self.node.level().has(Feature::Functions) {
-                self.shards.refresh_libraries(self.patience()).await?;
-            }
+            self.shards.refresh_libraries(self.patience()).await?;
             self.shards.refresh_eviction_rules(self.patience()).await?;
         } else if is_leader {
             self.announce_readmission(&map.stored).await;

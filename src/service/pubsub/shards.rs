@@ -239,7 +239,7 @@ impl Hub {
             max_age_ms: if let Next::Since(since) = asked { since.elapsed().as_millis() as u64 } else { 0 },
             wants_keys: interest > Some(Interest::Messages),
             skips_strings: interest < Some(Interest::Keys),
-            // The first response gives the position. Version 0.1 would otherwise miss the events before it.
+            // The first response gives the position.
             waits: waits && matches!(asked, Next::At(_)),
         };
         let reply = self.shards.call(&Context::of_node(deadline), shard, ShardCall::Follow(request)).await;

@@ -9,7 +9,7 @@ use super::retry::{Attempt, Routed};
 use super::route::Route;
 use crate::boxed::{boxed, join_all};
 use crate::commands::{Batch, Call, Replies, Spread, Target, Terms};
-use crate::model::limits::{MAX_READ_BYTES, MAX_ROUND_BYTES};
+use crate::model::limits::{MAX_BATCH_BYTES, MAX_READ_BYTES, MAX_ROUND_BYTES};
 use crate::model::{HashSlot, Shard, ShardId};
 use crate::raft::{Fault, WriteError};
 use crate::service::error::Error;
@@ -136,7 +136,7 @@ impl Route<'_> {
             let bytes = batch.size();
             if bytes > MAX_ROUND_BYTES {
                 let node = &self.router.node;
-                if bytes > node.level().max_batch_bytes() {
+                if bytes > MAX_BATCH_BYTES {
                     return Err(WriteError::TooLarge.into());
                 }
                 if !node.memory().has_memory_to_receive(bytes).await {

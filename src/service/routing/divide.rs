@@ -14,7 +14,7 @@ use crate::boxed::join_all;
 use crate::commands::{Call, Failure, Output, Plan, Replies, Requests, Spread, Status, Token, Tokens};
 use crate::model::Shard;
 use crate::service::error::{Applied, Error};
-use crate::service::execute::{Job, check, max_value_bytes, read_limit};
+use crate::service::execute::{Job, check, read_limit};
 
 /// A whole command, or one key of a divisible one.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -56,7 +56,7 @@ impl Route<'_> {
                 calls.iter().flat_map(Call::accesses).try_for_each(|(access, key)| rights.on_key(access, key))
             })?;
         }
-        let plan = Plan::new(max_value_bytes(&self.router.node), self.router.node.level());
+        let plan = Plan::new(self.router.node.max_value_bytes());
         let mut division = Division::new(calls, job, plan);
         self.run(&mut division).await?;
         Ok(joined(division.merged.into_iter().map(Merged::into_output), &division.done))
@@ -133,15 +133,12 @@ impl<'a, 'c> Division<'a, 'c> {
         for (number, call @ Call { spec, request }) in calls.iter().enumerate() {
             let mut reply = Merged::Whole(Bytes::new());
             // Each part of a malformed command could be valid by itself.
-            let level = plan.level;
             let planned = spec.planner.filter(|_| spec.is_divisible()).map(|planner| {
-                call.check_key_lengths(level)?;
+                call.check_key_lengths()?;
                 planner(request, &mut plan)
             });
             match planned {
-                Some(Err(failure)) if call.with_invalid_keys(level).is_none() => {
-                    reply = Merged::Failed(failure)
-                }
+                Some(Err(failure)) if call.with_invalid_keys().is_none() => reply = Merged::Failed(failure),
                 Some(_) => {
                     let positions = spec.declared_keys().flat_map(|keys| keys.positions(request));
                     left.extend(positions.map(|at| Piece { call: number, key_at: Some(at) }));

@@ -60,10 +60,6 @@ impl Router {
         // Boxed, so that the future stays small without shards.
         Box::pin(async {
             let keys = keys();
-            // The owner may run a version that cannot decode a long key.
-            self.executor
-                .check_key_level(keys.iter().map(|key| key.as_bytes().len()).max().unwrap_or(0))
-                .await?;
             self.route(context)?.run(&mut OnOwner { keys, here, call, decode }).await
         })
         .await

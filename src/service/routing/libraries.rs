@@ -17,7 +17,7 @@ impl Route<'_> {
         calls: &[Call<'_>],
         job: Job<'_>,
     ) -> Result<Replies, Error> {
-        self.router.shards.check_library_level(job.context.deadline).await?;
+        self.router.shards.check_floor(job.context.deadline).await?;
         let mut replies = self.run(&mut OnFirstShard { calls, job, needed: None }).await?;
         if replies.saw_change && job.terms.is_atomic || replies.status == Status::Aborted {
             return Ok(replies);

@@ -8,7 +8,7 @@
 //!
 //! Invariant: a write is sent again only if it will never be applied, and only while its client waits.
 //!
-//! A shard below feature level 5, or with one member, gets no tags. A lost response then leaves the outcome unknown.
+//! A shard below the floor, or with one member, gets no tags. A lost response then leaves the outcome unknown.
 
 use std::future::pending;
 use std::sync::atomic::Ordering;

@@ -9,7 +9,7 @@ use tokio::time::Instant;
 use super::directory::Shards;
 use super::wire::{MALFORMED, reply_of};
 use crate::model::{
-    Command, EvictionRules, Feature, Key, Mode, Operation, Outcome, Parameter, Principal, RegistryChange,
+    Command, EvictionRules, Key, Mode, Operation, Outcome, Parameter, Principal, RegistryChange,
     SettingsChange, Shard, ShardId, StoreLimits, Transaction,
 };
 use crate::raft::Consistency;
@@ -95,7 +95,7 @@ impl Shards {
         let change = SettingsChange { eviction: Some(policy.base()), ..SettingsChange::default() };
         let mut commands = vec![Command::Configure(change)];
         commands.extend(policy.refinement());
-        if self.node.readings().is_policy_named() && self.node.level().has(Feature::Parameters) {
+        if self.node.readings().is_policy_named() {
             commands
                 .push(Operation::Registry(RegistryChange::Parameter(Parameter::PolicyNamed, Some(1))).into());
         }
@@ -122,7 +122,7 @@ impl Shards {
         let differs = |status: StatusReply| {
             !status.is_detached && status.eviction_rules != self.node.registry().eviction_hash()
         };
-        if self.node.level().has(Feature::EvictionRules) && status.is_some_and(differs) {
+        if status.is_some_and(differs) {
             self.copy_eviction_rules(None, deadline).await?;
         }
         Ok(())

@@ -8,7 +8,7 @@ use tokio::time::Instant;
 use super::directory::Shards;
 use super::wire::reply_of;
 use crate::boxed::join_all;
-use crate::model::{Feature, Operation, Outcome, Phase, RegistryChange, Shard, ShardId};
+use crate::model::{Operation, Outcome, Phase, RegistryChange, Shard, ShardId};
 use crate::raft::Consistency;
 use crate::raft::message::{LibrariesRequest, RecordsReply, ShardCall, StatusRequest};
 use crate::service::context::Context;
@@ -17,26 +17,6 @@ use crate::service::error::Error;
 const CONFIRMED: StatusRequest = StatusRequest { is_confirmed: true, is_detailed: false };
 
 impl Shards {
-    /// Fails if a shard is below the level of functions. Only shard 0 has to respond.
-    pub(crate) async fn check_library_level(&self, deadline: Instant) -> Result<(), Error> {
-        let map = self.map()?;
-        let has_level = |level: u32| Feature::Functions.is_in(level);
-        for shard in &map.catalog.shards {
-            if self.last_status(shard).is_some_and(|status| has_level(status.level)) {
-                continue;
-            }
-            match self.status(shard, CONFIRMED, deadline).await {
-                Ok(status) if !has_level(status.level) => {
-                    let subject = format!("for functions, shard {}", shard.id);
-                    return Err(Error::Conflict(Feature::Functions.requirement(&subject).into()));
-                }
-                Err(error) if shard.id == ShardId::FIRST => return Err(error),
-                _ => {}
-            }
-        }
-        Ok(())
-    }
-
     /// Returns once all shards have the libraries that shard 0 had at the call, or newer ones.
     pub(crate) async fn spread_libraries(&self, deadline: Instant) -> Result<(), Error> {
         let unconfirmed = |id: ShardId, error: Error| {
@@ -62,7 +42,7 @@ impl Shards {
         join_all(copies).await.into_iter().collect()
     }
 
-    /// Makes a shard copy the libraries now. Needs level 5.
+    /// Makes a shard copy the libraries now.
     pub(crate) async fn copy_libraries_to(&self, shard: &Shard, deadline: Instant) -> Result<(), Error> {
         if self.is_own(shard) {
             return self.copy_libraries(deadline).await;
@@ -84,9 +64,6 @@ impl Shards {
         while Instant::now() < deadline {
             // This state is read before that of shard 0, so the change never leads to an older one.
             self.node.barrier(Consistency::Linearizable, deadline).await?;
-            if !self.node.level().has(Feature::Functions) {
-                return Err(Error::Conflict(Feature::Functions.requirement("a library").into()));
-            }
             let registry = self.node.registry();
             let own = registry.libraries();
             let request = LibrariesRequest { hash: own.hash(), ids: own.ids().into_iter().collect() };

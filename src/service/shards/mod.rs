@@ -7,6 +7,7 @@ mod calls;
 mod cross_slot;
 mod directory;
 mod eviction;
+mod floor;
 mod layout;
 mod libraries;
 mod map;
@@ -17,6 +18,7 @@ mod state;
 mod wire;
 
 pub(crate) use directory::Shards;
+pub(crate) use floor::require_floor;
 pub(crate) use map::Map;
 pub(crate) use parcels::Parcels;
 pub(crate) use plan::{Load, plan};

@@ -32,7 +32,7 @@ struct Health {
     /// Until then the preferred member stays, even if another one leads.
     detour_until: Option<Instant>,
     is_reported: bool,
-    /// The latest leader and its term, and the highest applied entry. The last two are 0 below level 5.
+    /// The latest leader and its term, and the highest applied entry. The last two are 0 if it takes no tags.
     leader: u64,
     term: u64,
     applied_index: u64,

@@ -127,7 +127,7 @@ impl Shards {
         .await
     }
 
-    /// The number of keys of a shard that the proposal of `catalog` gives to other shards. Needs level 5.
+    /// The number of keys of a shard that the proposal of `catalog` gives to other shards.
     pub(crate) async fn count_misplaced(
         &self,
         shard: &Shard,

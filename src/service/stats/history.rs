@@ -257,7 +257,7 @@ impl Drop for Timed<'_> {
             let key = self
                 .key
                 .as_ref()
-                .and_then(|key| Some(Key::parse(key.as_bytes().to_vec()).ok()?.in_database(key.database())));
+                .and_then(|key| Some(Key::new(key.as_bytes().to_vec()).ok()?.in_database(key.database())));
             let details =
                 SlowDetails { key, user, token_label, address: self.context.requester.origin.address };
             past.history.add_detailed_slow(Slow { at, operation, duration, bytes: self.bytes }, details);

@@ -13,7 +13,6 @@ use crate::service::config::Config;
 use crate::service::context::{Context, Requester};
 use crate::service::error::Error;
 use crate::service::keys::Keys;
-use crate::service::levels::Levels;
 use crate::service::request::{KeyPage, ListKeys};
 use crate::service::routing::Router;
 use crate::service::shards::Shards;
@@ -24,7 +23,6 @@ pub(crate) struct Watches {
     pub(in crate::service) node: Node,
     pub(in crate::service) config: Config,
     pub(in crate::service) access: Arc<Authorizer>,
-    pub(in crate::service) levels: Arc<Levels>,
     pub(in crate::service) shards: Arc<Shards>,
     pub(in crate::service) router: Arc<Router>,
     pub(in crate::service) keys: Arc<Keys>,

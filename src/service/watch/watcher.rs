@@ -91,7 +91,6 @@ impl Watcher {
             WatchKeys::Key(key) => Query::Describe(key.clone()),
         };
         watches.router.peek(context, &query, Consistency::Linearizable, false).await?;
-        watches.levels.require_database(request.database).await?;
         let source = if watches.node.is_sharded() {
             Source::Shards(Box::new(boxed(Polls::start(&watches, context, &request)).await?))
         } else {

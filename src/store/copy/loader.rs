@@ -8,9 +8,10 @@ use super::invalid::Invalid;
 use super::parts::Assembler;
 use crate::model::codec::AccountRecord;
 use crate::model::limits::{MAX_DEADLINE_MS, MAX_RESULT_BYTES, MAX_VALUE_BYTES};
-use crate::model::{Class, Database, Feature, Level, RegistryChange, ShardState, Slot};
+use crate::model::{Class, Database, Level, RegistryChange, ShardState, Slot};
 use crate::store::Globals;
 use crate::store::accounts::Accounts;
+use crate::store::feature::Feature;
 use crate::store::keyspace::{Address, Databases, Keyspace, Payload, Stamp, WINDOW};
 use crate::store::registry::Registry;
 
@@ -151,7 +152,7 @@ pub(super) fn validate(globals: &Globals, record: &RecordRef<'_>) -> Result<(Dat
     // A move stages a long value with its key and framing.
     let max_bytes =
         if globals.level.has(Feature::LongValues) { MAX_RESULT_BYTES as u64 } else { MAX_VALUE_BYTES };
-    let is_valid = globals.level.allows_key(record.key)
+    let is_valid = (1..=globals.level.max_key_bytes()).contains(&record.key.len())
         && record.value.len() as u64 <= max_bytes
         && (1..=globals.revision).contains(&record.version.0)
         && (1..=globals.recency).contains(&record.recency.position())

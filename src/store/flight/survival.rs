@@ -71,7 +71,7 @@ impl Store {
 
     fn keeps_its_rank<'a>(&self, place: Place, mut entries: impl Iterator<Item = &'a Footprint>) -> bool {
         let record = self.databases.at(place);
-        let Ok(key) = Key::parse(record.key().to_vec()) else { return false };
+        let Ok(key) = Key::new(record.key().to_vec()) else { return false };
         let key = key.in_database(place.database);
         let slot = place.database.slot(record.slot());
         // The removal of an expired field writes its hash.

@@ -255,7 +255,7 @@ proptest! {
 fn a_container_takes_last_keys_only_after_all_normal_ones() {
     for policy in evicting() {
         let mut store = limited(0, policy, "never prefix=a, last prefix=b");
-        run(&mut store, Command::Raise(Level::LAST_RESORT));
+        run(&mut store, Command::Raise(Level::LONG_VALUES));
         run(
             &mut store,
             Command::Configure(SettingsChange { max_bytes: Some(1 << 20), ..SettingsChange::default() }),

@@ -332,7 +332,7 @@ fn operations_of_level_8_are_encoded_as_their_golden_file_says() {
     let lines = [shrink, chunk].map(|operation| {
         let transactions = vec![Transaction::single(operation.into())];
         let entry =
-            LogEntry { level: Level::LAST_RESORT, at: Timestamp(1), touches: Vec::new(), transactions };
+            LogEntry { level: Level::LONG_VALUES, at: Timestamp(1), touches: Vec::new(), transactions };
         assert_eq!(decode(&encode(&entry)).as_ref(), Ok(&entry));
         format!("{:x}\n", encode(&entry))
     });

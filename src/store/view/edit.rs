@@ -7,6 +7,7 @@ use std::ops::Range;
 use super::entry::{Entry, Fault, Value};
 use super::pending::Growth;
 use super::state::{View, opened};
+use crate::model::limits::MAX_FIELD_BYTES;
 use crate::model::limits::MAX_RESULT_BYTES;
 use crate::model::{Access, Command, Condition, Edit, Elements, Key, Kind, Mutation, element_bytes};
 use crate::store::collection::{Collection, element_cost};
@@ -202,9 +203,8 @@ impl View<'_> {
         mut pairs: impl Iterator<Item = (&'e [u8], V)>,
     ) -> Result<(), Fault> {
         let is_too_large = |bytes: &[u8]| bytes.len() as u64 > self.max_value_bytes;
-        let is_large_field = |name: &[u8], value: &[u8]| {
-            is_too_large(value) || name.len() + value.len() > self.level.max_field_bytes()
-        };
+        let is_large_field =
+            |name: &[u8], value: &[u8]| is_too_large(value) || name.len() + value.len() > MAX_FIELD_BYTES;
         let has_too_large = pairs.any(|(name, value)| {
             is_too_large(name) || kind == Kind::Hash && is_large_field(name, value.as_ref())
         });

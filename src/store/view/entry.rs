@@ -18,8 +18,6 @@ pub(crate) enum Fault {
     WrongType,
     /// A value or an element exceeds `max_value_bytes`.
     ValueTooLarge,
-    /// The feature level has no databases yet.
-    Level,
     Denied(Denial),
     /// The unit has read or computed more than this many bytes.
     TooMuchWork(u64),
@@ -44,7 +42,7 @@ pub(crate) enum Fault {
 impl Fault {
     /// Whether it fails a whole transaction, and not only its command.
     pub(super) fn aborts(self) -> bool {
-        !matches!(self, Fault::WrongType | Fault::ValueTooLarge | Fault::Level)
+        !matches!(self, Fault::WrongType | Fault::ValueTooLarge)
     }
 }
 

@@ -2,8 +2,8 @@
 
 use super::entry::Fault;
 use super::state::View;
-use crate::model::limits::{MAX_RESULT_BYTES, MAX_ROUND_BYTES, MAX_STAGED_BYTES, MAX_TRANSACTION_BYTES};
-use crate::model::{Ceiling, Class, Command, Feature, Key, Kind, Mutation};
+use crate::model::limits::{MAX_RESULT_BYTES, MAX_ROUND_BYTES, MAX_STAGED_BYTES};
+use crate::model::{Ceiling, Class, Command, Key, Kind, Mutation};
 
 /// The memory of an open key, with its place in the map.
 const OPENED_BYTES: usize = 400;
@@ -52,7 +52,7 @@ impl View<'_> {
 
     /// Whether the ceiling lets the finished unit grow the store.
     pub(super) fn fits_below_ceiling(&self) -> bool {
-        let Some(ceiling) = self.space.ceiling.filter(|_| self.level.has(Feature::LastResort)) else {
+        let Some(ceiling) = self.space.ceiling else {
             return true;
         };
         let mut keys = self.mutations[self.mark.mutations..].iter().flat_map(Mutation::keys);
@@ -83,15 +83,11 @@ impl View<'_> {
     /// Checks the view with this many more bytes of mutations.
     pub(super) fn check_growth(&self, bytes: usize) -> Result<(), Fault> {
         let log_bytes = self.log_bytes + bytes;
-        let (max_log_bytes, stated_bytes) = match self.level.has(Feature::StagedRounds) {
-            true => (MAX_STAGED_BYTES, MAX_RESULT_BYTES),
-            false => (MAX_ROUND_BYTES, MAX_TRANSACTION_BYTES),
-        };
         let copies = if log_bytes > MAX_ROUND_BYTES { self.long_copies(log_bytes) } else { LOG_COPIES };
         let replicated = copies * log_bytes + self.string_bytes;
         let memory = self.keys.len() * OPENED_BYTES + replicated + self.allocated_bytes;
-        if log_bytes > max_log_bytes {
-            Err(self.unless_deferred(Fault::TooLarge(stated_bytes)))
+        if log_bytes > MAX_STAGED_BYTES {
+            Err(self.unless_deferred(Fault::TooLarge(MAX_RESULT_BYTES)))
         } else if memory as u64 > self.spare_bytes || replicated as u64 > self.peer_spare_bytes {
             Err(self.unless_deferred(Fault::NoSpareMemory))
         } else {

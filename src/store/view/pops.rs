@@ -5,8 +5,7 @@ use std::sync::Arc;
 
 use super::entry::{Entry, Fault, Value};
 use super::state::View;
-use crate::model::limits::MAX_TRANSACTION_BYTES;
-use crate::model::{Edit, Elements, Feature, HeldPop, Key, Kind, Mutation, Receipts, RegistryChange};
+use crate::model::{Edit, Elements, HeldPop, Key, Kind, Mutation, Receipts, RegistryChange};
 use crate::store::pops::cost_of_pop;
 use crate::store::undone::RECORD_COST;
 
@@ -20,17 +19,12 @@ impl View<'_> {
         is_head: bool,
     ) -> Result<(), Fault> {
         let renewed = self.now;
-        if let Some(id) =
-            self.pop_id.take().filter(|_| self.level.has(Feature::HeldPops) && !ranks.is_empty())
+        if let Some(id) = self.pop_id.take().filter(|_| !ranks.is_empty())
             && !self.lacks_prefix(key)
             && let Some(Entry { value: Value::Collection(all), deadline }) = self.peek(key)?
         {
             let elements = Elements::from_pairs(all.range(ranks.clone()));
             let pop = HeldPop { id, renewed, key: key.clone(), kind, deadline: *deadline, is_head, elements };
-            // Below that level, a snapshot holds a pop in one block.
-            if !self.level.has(Feature::LongValues) && pop.elements.as_bytes().len() > MAX_TRANSACTION_BYTES {
-                return Err(self.fail(Fault::TooLarge(MAX_TRANSACTION_BYTES)));
-            }
             self.change_registry(RegistryChange::HoldPop(Box::new(pop)));
         }
         self.edit(key, kind, Edit::remove_range(ranks))
@@ -45,16 +39,14 @@ impl View<'_> {
 
     /// Takes effect at the end of the round, so no command of the round sees a returned element.
     pub(crate) fn settle_pops(&mut self, receipts: Receipts) {
-        if self.level.has(Feature::HeldPops) {
-            self.change_registry(RegistryChange::SettlePops(Box::new(receipts)));
-        }
+        self.change_registry(RegistryChange::SettlePops(Box::new(receipts)));
     }
 
     /// Adds the mutation that tells a delete from the removal of the last element, if the key may have held pops.
     pub(super) fn forget_pops(&mut self, key: &Key) {
         let may_have_pops =
             self.has_pops || self.registry.as_ref().is_some_and(|registry| registry.pops().has(key));
-        if may_have_pops && self.level.allows_key(key.as_bytes()) {
+        if may_have_pops && Key::is_valid(key.as_bytes()) {
             self.change_registry(RegistryChange::ForgetPops(key.clone()));
         }
     }

@@ -4,8 +4,8 @@ use bytes::Bytes;
 
 use super::entry::{Entry, Fault, Value};
 use super::state::{View, opened};
-use crate::model::{Access, Feature, Key, Mutation, Patch};
-use crate::store::hash::has_blocks;
+use crate::model::{Access, Key, Mutation, Patch};
+use crate::store::hash::LONG_STRING_BYTES;
 
 /// A string keeps one patch pending for this many bytes. Beyond that, a copy is cheaper than a search of the patches.
 const BYTES_PER_PATCH: usize = 4 << 10;
@@ -50,7 +50,7 @@ impl View<'_> {
         // Apply copies and hashes a string without blocks, once for all splices in a row.
         let is_spliced =
             opened(&mut self.keys, key).written.as_ref().is_some_and(|written| written.is_spliced);
-        let is_copied = !is_spliced && !has_blocks(self.level, length);
+        let is_copied = !is_spliced && length < LONG_STRING_BYTES;
         self.spend((length.max(end) - if is_copied { 0 } else { length }) as u64)?;
         self.reserve_string(offset.saturating_sub(length))?;
         self.mutate(Mutation::Splice { key: key.clone(), patches: vec![Patch { offset, bytes }] });
@@ -74,10 +74,7 @@ impl View<'_> {
         let pending = written.pending.get_or_insert_default();
         pending.patches.extend_from_slice(patches);
         pending.added += added;
-        // Below level 4, the view's own strings go to the log.
-        if pending.patches.len() > (length + added).div_ceil(BYTES_PER_PATCH)
-            || !self.level.has(Feature::Rounds)
-        {
+        if pending.patches.len() > (length + added).div_ceil(BYTES_PER_PATCH) {
             self.show_pending(key);
         }
     }
@@ -87,7 +84,7 @@ impl View<'_> {
         let opened = opened(&mut self.keys, key);
         if opened.pending().is_some() {
             let string = opened.entry(self.now).and_then(Entry::string);
-            let copied = string.filter(|string| has_blocks(self.level, string.len()) && !string.is_unique());
+            let copied = string.filter(|string| string.len() >= LONG_STRING_BYTES && !string.is_unique());
             let copied_bytes = copied.map_or(0, Bytes::len);
             self.spent_bytes += copied_bytes as u64;
             self.string_bytes += copied_bytes;

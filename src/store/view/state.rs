@@ -11,8 +11,8 @@ use super::reads::Reads;
 use super::space::Space;
 use crate::model::limits::MAX_READ_BYTES;
 use crate::model::{
-    Access, Check, ClockOffset, Database, Denial, Feature, HashSlot, Key, KeyScope, Kind, Level, LogRoom,
-    Mutation, PopId, ShardState, StoreLimits, Timestamp, Touch,
+    Access, Check, ClockOffset, Database, Denial, HashSlot, Key, KeyScope, Kind, LogRoom, Mutation, PopId,
+    ShardState, StoreLimits, Timestamp, Touch,
 };
 use crate::store::accounts::Permit;
 use crate::store::collection::Collection;
@@ -31,7 +31,6 @@ pub(crate) type Forecaster<'a> = &'a (dyn Fn(&Key) -> Option<Forecast> + Sync);
 /// The facts that a view takes from its store.
 pub(crate) struct Basis {
     pub(crate) now: Timestamp,
-    pub(crate) level: Level,
     pub(crate) max_value_bytes: u64,
     pub(crate) store_limits: StoreLimits,
     pub(crate) hasher: SipHasher13,
@@ -105,7 +104,6 @@ pub(crate) struct View<'a> {
     pub(super) now: Timestamp,
     /// The time of the store, which may be before `now`.
     pub(super) store_now: Timestamp,
-    pub(super) level: Level,
     pub(super) max_value_bytes: u64,
     pub(super) store_limits: StoreLimits,
     pub(super) source: Option<Source<'a>>,
@@ -202,7 +200,7 @@ impl Opened {
 impl<'a> View<'a> {
     /// A view at `now`. It allows nothing before [`View::act_as`].
     pub(crate) fn new(
-        Basis { now: store_now, level, max_value_bytes, store_limits, hasher }: Basis,
+        Basis { now: store_now, max_value_bytes, store_limits, hasher }: Basis,
         now: Timestamp,
         space: Space,
         source: Option<Source<'a>>,
@@ -210,7 +208,6 @@ impl<'a> View<'a> {
         View {
             now: now.max(store_now),
             store_now,
-            level,
             max_value_bytes,
             store_limits,
             source,
@@ -265,10 +262,6 @@ impl<'a> View<'a> {
     /// The same moment by the wall clocks of the voters.
     pub(crate) fn wall_time(&self) -> Timestamp {
         self.clock_offset.to_wall(self.now)
-    }
-
-    pub(crate) fn level(&self) -> Level {
-        self.level
     }
 
     /// The maximum size of a string, and of an element of a collection.
@@ -348,10 +341,7 @@ impl<'a> View<'a> {
     pub(super) fn admit(&mut self, access: Access, key: &Key) -> Result<(), Fault> {
         self.authorize(access, key.as_bytes())?;
         self.locate(key.database(), key.as_bytes())?;
-        if key.database() != Database::DEFAULT && !self.level.has(Feature::Databases) {
-            return Err(Fault::Level);
-        }
-        if access == Access::Read && self.level.allows_key(key.as_bytes()) {
+        if access == Access::Read && Key::is_valid(key.as_bytes()) {
             self.reads.add(key.as_bytes());
         }
         Ok(())
@@ -374,7 +364,7 @@ impl<'a> View<'a> {
         if self.keys.get_mut(key).is_some() {
             return Ok(());
         }
-        if !self.level.allows_key(key.as_bytes()) {
+        if !Key::is_valid(key.as_bytes()) {
             self.insert(key.clone(), None);
             return Ok(());
         }

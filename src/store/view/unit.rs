@@ -1,13 +1,10 @@
 //! Units of a view, which take effect as a whole or not at all, and the result of a view.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use super::entry::{Entry, Fault, Value};
+use super::entry::Fault;
 use super::state::{Mark, Reach, View};
-use crate::model::{
-    Check, Command, Condition, Database, Eviction, Expiry, Key, LogRoom, Mutation, Version, Victims,
-    WriteKind,
-};
+use crate::model::{Eviction, Key, LogRoom, Mutation, Victims, WriteKind};
 
 impl View<'_> {
     /// Begins a command of a pipeline, or a transaction.
@@ -94,18 +91,6 @@ impl View<'_> {
         self.log_bytes
     }
 
-    /// The memory of the strings that the view holds.
-    pub(crate) fn held_bytes(&self) -> usize {
-        let size = |entry: Option<&Entry>| entry.and_then(Entry::string).map_or(0, |string| string.len());
-        let sizes = self.keys.iter().map(|(_, opened)| {
-            let stored = opened.stored.as_ref().map(|stored| &stored.entry);
-            size_of_val(opened)
-                + size(stored)
-                + size(opened.written.as_ref().and_then(|new| new.entry.as_ref()))
-        });
-        sizes.sum()
-    }
-
     /// Ends the view, and returns its mutations for the log. Splices of one string are joined while no other mutation names it.
     pub(crate) fn take_mutations(&mut self) -> Vec<Mutation> {
         self.put_settlements_last();
@@ -138,37 +123,5 @@ impl View<'_> {
             }
         }
         joined
-    }
-
-    /// The changes to strings in a form that every feature level has: the versions that the keys must still have, and
-    /// one command for each changed key.
-    pub(crate) fn into_commands(self) -> (Vec<Check>, Vec<Command>) {
-        let opened = |key: &Key| self.keys.get(key).expect("the key was opened");
-        let version = |key: &Key| {
-            let stored = opened(key).stored.as_ref().filter(|stored| !stored.entry.is_expired(self.now));
-            stored.map_or(Version::ABSENT, |stored| stored.version)
-        };
-        let checks = self
-            .keys
-            .iter()
-            .map(|(key, _)| Check { key: key.clone(), condition: Condition::Version(version(key)) });
-        let is_cleared = self.cleared[Database::DEFAULT.index()];
-        let mut commands = Vec::from_iter(is_cleared.then_some(Command::Clear));
-        let mut seen = BTreeSet::new();
-        for key in self.mutations.iter().flat_map(Mutation::keys).filter(|key| seen.insert(*key)) {
-            let Some(written) = &opened(key).written else { continue };
-            let was_there = version(key) != Version::ABSENT && !is_cleared;
-            let (key, condition) = (key.clone(), Condition::Always);
-            let deadline = written.entry.as_ref().and_then(|entry| entry.deadline);
-            let expiry = deadline.map_or(Expiry::Never, Expiry::At);
-            commands.extend(match written.entry.as_ref().map(|entry| &entry.value) {
-                Some(Value::String(value)) if !written.keeps_value => {
-                    Some(Command::Set { key, value: value.clone(), expiry, condition })
-                }
-                Some(_) => Some(Command::Expire { key, expiry, condition }),
-                None => was_there.then_some(Command::Delete { key, condition }),
-            });
-        }
-        (checks.collect(), commands)
     }
 }

@@ -5,8 +5,8 @@ use bytes::Bytes;
 use super::entry::{Entry, Fault, Stored, Value};
 use super::state::{Opened, View, Written, opened};
 use crate::model::{
-    Access, Class, Command, Condition, Database, Edit, Expiry, Feature, Key, Kind, Mutation, Outcome,
-    Timestamp, Version,
+    Access, Class, Command, Condition, Database, Edit, Expiry, Key, Kind, Mutation, Outcome, Timestamp,
+    Version,
 };
 use crate::store::pops::deleted_key;
 use crate::store::transaction::{Current, Decision, decide, is_use};
@@ -74,13 +74,9 @@ impl View<'_> {
         }))
     }
 
-    /// Removes a key that is [evictable](View::evictable). Below level 7, it counts as deleted.
-    pub(crate) fn evict(&mut self, key: &Key) -> Result<(), Fault> {
-        if !self.level.has(Feature::Ceiling) {
-            return self.delete(key).map(drop);
-        }
+    /// Removes a key that is [evictable](View::evictable).
+    pub(crate) fn evict(&mut self, key: &Key) {
         self.mutate(Mutation::Evict(key.clone()));
-        Ok(())
     }
 
     /// Sets the deadline of a key, if it is present.

@@ -75,5 +75,5 @@ pub(in crate::ui) async fn submit(context: &Context, visit: &Visit) -> Result<Re
 
 async fn render(context: &Context, visit: &Visit, database: Database, entry: Option<Entry>) -> Response {
     let frame = Frame::new(context, visit, Section::Console).await;
-    page(&ConsolePage { frame, database, databases: context.databases(), entry })
+    page(&ConsolePage { frame, database, databases: Database::all().collect(), entry })
 }

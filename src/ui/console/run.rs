@@ -85,7 +85,6 @@ impl Console<'_> {
         match (spec.control, &self.context.node_commands) {
             (Some(Control::Select), _) => {
                 let database = request.args(1).database()?;
-                kv.levels.require_database(database).await?;
                 self.database = database;
                 Ok(Bytes::from_static(b"+OK\r\n"))
             }

@@ -58,7 +58,7 @@ pub(in crate::ui) async fn show(context: &Context, visit: &Visit) -> Result<Resp
         is_channels: matches!(filter, Filter::Channels { .. }),
         filter: String::from_utf8_lossy(text).into_owned(),
         database,
-        databases: context.databases(),
+        databases: Database::all().collect(),
         stream: filter.link("/events/stream"),
         rows,
     }))

@@ -80,7 +80,6 @@ impl Source {
             }
             Filter::Channels { pattern } => {
                 let kv = gate.kv()?;
-                kv.levels.require_types("pub/sub").await?;
                 kv.subscriptions.prepare_listening(&principal).await?;
                 let closed = CancellationToken::new();
                 let close = closed.clone();

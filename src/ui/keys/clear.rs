@@ -40,7 +40,7 @@ struct ClearPage {
     /// The address of all keys of the database.
     all: String,
     /// `None` while the feature level has only one.
-    database: Option<Database>,
+    database: Database,
 }
 
 /// Counts the keys with the prefix, and asks whether to delete them.
@@ -99,7 +99,7 @@ async fn ask(context: &Context, visit: &Visit, notice: Option<Notice>) -> Result
             clear: list.link("/keys/clear", &[]),
             back: list.list(),
             all: place.all().list(),
-            database: context.kv()?.has_types().then_some(place.database),
+            database: place.database,
         },
     ))
 }

@@ -46,8 +46,6 @@ pub(super) struct Editor {
     /// The version that the form was filled from.
     pub(super) version: u64,
     pub(super) input: Input,
-    /// Whether the cluster has other types than strings.
-    pub(super) has_types: bool,
     pub(super) may_write: bool,
     pub(super) draft: Draft,
     pub(super) life: Life,
@@ -74,7 +72,6 @@ impl Editor {
             facts: None,
             version: Version::ABSENT.0,
             input: Input::default(),
-            has_types: context.kv().is_ok_and(|kv| kv.has_types()),
             may_write: context.may_write(visit, None),
             draft: Draft::new(),
             life: Life::new(false),

@@ -165,7 +165,7 @@ impl Choice {
             };
             Choice { database, title: format!("db {database} · {keys}") }
         };
-        Database::all().filter(|_| kv.has_types()).map(choice).collect()
+        Database::all().map(choice).collect()
     }
 }
 

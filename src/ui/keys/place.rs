@@ -94,7 +94,7 @@ impl Place {
 
     /// The key of this name in the database.
     pub(super) fn named(&self, name: &[u8]) -> Result<Key, Error> {
-        Ok(Key::parse(name.to_owned())?.in_database(self.database))
+        Ok(Key::new(name.to_owned())?.in_database(self.database))
     }
 
     /// The first page of all keys of the database.

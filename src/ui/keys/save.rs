@@ -45,7 +45,7 @@ pub(in crate::ui) async fn save(context: &Context, visit: &Visit) -> Result<Resp
     let wrong = |text: String| Notice::wrong("Not saved", text);
     let key = match &sent.key {
         Some(key) => key.clone(),
-        None => match Key::parse(visit.form.bytes("name").unwrap_or_default().to_owned()) {
+        None => match Key::new(visit.form.bytes("name").unwrap_or_default().to_owned()) {
             Ok(key) => key.in_database(sent.place.database),
             Err(error) => return sent.again(wrong(sentence(&error.to_string()))).await,
         },

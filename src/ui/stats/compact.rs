@@ -44,7 +44,7 @@ pub(in crate::ui) async fn compact(context: &Context, visit: &Visit) -> Result<R
     let notice = match roster.absent(&started).as_str() {
         "" if nodes == 0 => Notice::warning(title, "The selected node is no member."),
         "" => Notice::new(Tone::Good, title, "The WAL size falls as soon as the snapshot is written."),
-        absent => Notice::warning(title, format!("No response, or an older version: {absent}.")),
+        absent => Notice::warning(title, format!("No response: {absent}.")),
     };
     Ok(render(context, visit, &roster, Some(notice)).await)
 }

@@ -5,7 +5,6 @@ use crate::model::{NodeId, ShardId};
 use crate::service::{ClusterStats, Error, Point, ShardsView, StatsScope};
 use crate::ui::context::Context;
 use crate::ui::health::Names;
-use crate::ui::notice::sentence;
 
 /// A link to another view.
 pub(super) struct Choice {
@@ -79,9 +78,8 @@ impl Roster {
 
     /// Names the shards and nodes that the values leave out. Empty if all respond.
     pub(super) fn warning(&self, stats: &ClusterStats) -> String {
-        let shards = stats.missing.iter().map(|(shard, error)| match error {
-            Error::Conflict(reason) => format!("Shard {shard} is not counted. {}", sentence(reason)),
-            _ => format!("Shard {shard} does not respond. Its keys and requests are not counted."),
+        let shards = stats.missing.iter().map(|(shard, _)| {
+            format!("Shard {shard} does not respond. Its keys and requests are not counted.")
         });
         let nodes =
             match stats.unresponsive.iter().map(|member| self.name(*member)).collect::<Vec<_>>().as_slice() {

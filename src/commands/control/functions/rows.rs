@@ -2,7 +2,6 @@
 
 use super::{change, read};
 use crate::commands::spec::{Control, Family, Scripting, Spread, row};
-use crate::model::Level;
 
 const FCALL: &str = "function numkeys [key [key ...]] [arg [arg ...]]";
 
@@ -34,4 +33,4 @@ pub(crate) const COMMANDS: Family = Family::new("scripting", &[
         .spread(Spread::Shards).script(Scripting::Libraries).on_leader(change::restore),
     row("function|stats", 2, "", "7.0.0", "noscript allow_busy scripting random")
         .summary("Counts libraries and functions").routed("all_shards", "special").on_leader(read::stats),
-]).needs(Level::TAGS);
+]);

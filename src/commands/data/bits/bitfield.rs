@@ -6,7 +6,7 @@ use super::bitmap::parse_offset;
 use super::difference;
 use crate::commands::protocol::{Args, Failure, Output, Request, integer};
 use crate::commands::spec::{Family, finders, row};
-use crate::model::{Key, Level};
+use crate::model::Key;
 use crate::store::View;
 
 #[rustfmt::skip]
@@ -15,7 +15,7 @@ pub(crate) const COMMANDS: Family = Family::new("bitmap", &[
         .summary("Reads, sets and increments integers of any width in a string").adds("setbit").find_keys(finders::bitfield).key(1, "RW access update").run(bitfield),
     row("bitfield_ro", -2, "key [GET encoding offset ...]", "6.0.0", "readonly fast bitmap")
         .summary("Reads integers of any width from a string").key(1, "RO access").run(bitfield_ro),
-]).needs(Level::TYPES);
+]);
 
 /// The bytes of a string from the first byte of a field on, padded with zeros. A field covers at most nine.
 type Window = [u8; 16];

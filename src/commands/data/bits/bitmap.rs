@@ -6,7 +6,7 @@ use bytes::Bytes;
 
 use crate::commands::protocol::{Failure, Output, Request, integer};
 use crate::commands::spec::{Family, row};
-use crate::model::{Expiry, Key, Level};
+use crate::model::{Expiry, Key};
 use crate::store::View;
 
 #[rustfmt::skip]
@@ -21,7 +21,7 @@ pub(crate) const COMMANDS: Family = Family::new("bitmap", &[
         .summary("Returns one bit of a string").key(1, "RO access").run(getbit),
     row("setbit", 4, "key offset value", "2.2.0", "write denyoom bitmap")
         .summary("Sets one bit of a string and returns its previous value").adds("setbit").key(1, "RW access update").run(setbit),
-]).needs(Level::TYPES);
+]);
 
 /// Reads an offset in steps of `step` bits. Redis accepts offsets below 2^32; a write is also subject to
 /// `max_value_bytes`.

@@ -8,7 +8,7 @@ use super::registers::{REGISTERS, Register, Registers, Sketch};
 use super::{difference, estimate};
 use crate::commands::protocol::{Failure, Output, Request};
 use crate::commands::spec::{Family, row};
-use crate::model::{Expiry, Key, Level};
+use crate::model::{Expiry, Key};
 use crate::store::View;
 
 #[rustfmt::skip]
@@ -19,7 +19,7 @@ pub(crate) const COMMANDS: Family = Family::new("hyperloglog", &[
         .summary("Estimates the number of distinct elements in one or more HyperLogLogs").keys(1, -1, 1, "RO access").run(pfcount),
     row("pfmerge", -2, "destkey [sourcekey [sourcekey ...]]", "2.8.9", "write denyoom hyperloglog")
         .summary("Adds the elements of HyperLogLogs to another one").adds("pfadd").key(1, "RW access insert").keys(2, -1, 1, "RO access").run(pfmerge),
-]).needs(Level::TYPES);
+]);
 
 /// The work of one pass over all registers.
 const PASS_BYTES: u64 = REGISTERS as u64 / 4;

@@ -4,7 +4,7 @@ use super::cell;
 use super::point::{Point, Unit};
 use crate::commands::protocol::{Failure, Output, Request};
 use crate::commands::spec::{Family, row};
-use crate::model::{Kind, Level, Score};
+use crate::model::{Kind, Score};
 use crate::store::{Collection, View};
 
 #[rustfmt::skip]
@@ -17,7 +17,7 @@ pub(crate) const COMMANDS: Family = Family::new("geo", &[
         .summary("Returns the positions of members as geohash strings").key(1, "RO access").run(geohash),
     row("geopos", -2, "key [member [member ...]]", "3.2.0", "readonly geo")
         .summary("Returns the longitude and latitude of members").key(1, "RO access").run(geopos),
-]).needs(Level::TAGS);
+]);
 
 pub(super) fn position(index: &Collection, member: &[u8]) -> Option<Point> {
     index.score(member).map(cell::position)

@@ -9,7 +9,7 @@ use super::query::{Details, Form, Order, Query};
 use crate::commands::data::keyed;
 use crate::commands::protocol::{Failure, Output, Request};
 use crate::commands::spec::{Family, row};
-use crate::model::{Kind, Level, Score};
+use crate::model::{Kind, Score};
 use crate::store::{Collection, View};
 
 #[rustfmt::skip]
@@ -34,7 +34,7 @@ pub(crate) const COMMANDS: Family = Family::new("geo", &[
     row("geosearchstore", -8, "destination source <FROMMEMBER member | FROMLONLAT longitude latitude> <BYRADIUS radius <M | KM | FT | MI> | BYBOX width height <M | KM | FT | MI>> [ASC | DESC] [COUNT count [ANY]] [STOREDIST]",
         "6.2.0", "write denyoom geo")
         .summary("Stores the members within a circle or a box").adds("geosearchstore").key(1, "OW update").key(2, "RO access").run(geosearchstore),
-]).needs(Level::TAGS);
+]);
 
 /// The work to check one member of a cell.
 const CHECK_BYTES: u64 = 8;

@@ -8,7 +8,7 @@ use crate::commands::data::expiry::Unit;
 use crate::commands::data::keyed;
 use crate::commands::protocol::{Failure, Output, Request};
 use crate::commands::spec::{Family, row};
-use crate::model::{Edit, Elements, Key, Kind, Level, Notifications, Timestamp, encode_deadlines};
+use crate::model::{Edit, Elements, Key, Kind, Notifications, Timestamp, encode_deadlines};
 use crate::store::{Field, View};
 
 #[rustfmt::skip]
@@ -37,7 +37,7 @@ pub(crate) const COMMANDS: Family = Family::new("hash", &[
         .summary("Sets fields of a hash with a TTL").key(1, "RW update").run(hsetex),
     row("httl", -5, "key FIELDS numfields field [field ...]", "7.4.0", "readonly fast hash random")
         .summary("Returns the TTL of fields in seconds").key(1, "RO access").run(|r, v, o| times(Unit::EX, r, v, o)),
-]).needs(Level::TAGS);
+]);
 
 /// The replies about a field.
 const NO_FIELD: i64 = -2;

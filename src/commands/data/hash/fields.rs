@@ -5,7 +5,7 @@ use crate::commands::data::keyed::{self, Listing};
 use crate::commands::decimal::{Decimal, Number};
 use crate::commands::protocol::{Failure, Output, Request, integer};
 use crate::commands::spec::{Family, row};
-use crate::model::{Kind, Level};
+use crate::model::Kind;
 use crate::store::{Collection, View};
 
 #[rustfmt::skip]
@@ -42,7 +42,7 @@ pub(crate) const COMMANDS: Family = Family::new("hash", &[
         .summary("Returns the size of a field's value in bytes").key(1, "RO").run(hstrlen),
     row("hvals", 2, "key", "2.0.0", "readonly hash unordered")
         .summary("Lists the values of a hash").key(1, "RO access").run(hvals),
-]).needs(Level::TYPES);
+]);
 
 /// The whole hash, without its expired fields.
 fn hash<'v>(request: &Request<'_>, view: &'v mut View<'_>) -> Result<&'v Collection, Failure> {

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use crate::commands::protocol::{Failure, Output, Request};
 use crate::commands::spec::{Family, row};
-use crate::model::{Edit, Elements, Kind, Level};
+use crate::model::{Edit, Elements, Kind};
 use crate::store::{Collection, View};
 
 #[rustfmt::skip]
@@ -19,7 +19,7 @@ pub(crate) const COMMANDS: Family = Family::new("list", &[
         .summary("Replaces the element of a list at an index").adds("lset").key(1, "RW update").run(lset),
     row("ltrim", 4, "key start stop", "1.0.0", "write list")
         .summary("Keeps only the elements of a list between two indexes").removes("ltrim").key(1, "RW delete").run(ltrim),
-]).needs(Level::TYPES);
+]);
 
 /// The rank and the element at an index.
 fn element(list: &Collection, index: i64) -> Option<(usize, &[u8])> {

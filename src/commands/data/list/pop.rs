@@ -5,7 +5,7 @@ use std::ops::Range;
 use super::end::End::{self, Left, Right};
 use crate::commands::protocol::{Failure, Output, Request, integer};
 use crate::commands::spec::{Blocking, Family, row};
-use crate::model::{Kind, Level};
+use crate::model::Kind;
 use crate::store::{Collection, View};
 
 #[rustfmt::skip]
@@ -26,7 +26,7 @@ pub(crate) const COMMANDS: Family = Family::new("list", &[
         .summary("Pops elements from the head of a list").removes("lpop").key(1, "RW access delete").run(|request, view, output| pop(request, view, output, Left)),
     row("rpop", -2, "key [count]", "1.0.0", "write fast list takes_count")
         .summary("Pops elements from the tail of a list").removes("rpop").key(1, "RW access delete").run(|request, view, output| pop(request, view, output, Right)),
-]).needs(Level::TYPES);
+]);
 
 /// The elements to pop.
 #[derive(Clone, Copy)]

@@ -3,7 +3,7 @@
 use super::end::End::{self, Left, Right};
 use crate::commands::protocol::{Failure, Output, Request};
 use crate::commands::spec::{Blocking, Family, row};
-use crate::model::{Edit, Elements, Kind, Level};
+use crate::model::{Edit, Elements, Kind};
 use crate::store::View;
 
 #[rustfmt::skip]
@@ -30,7 +30,7 @@ pub(crate) const COMMANDS: Family = Family::new("list", &[
         .summary("Adds elements to the tail of a list").adds("rpush").key(1, "RW insert").run(|request, view, output| push(request, view, output, Right, true)),
     row("rpushx", -3, "key element [element ...]", "2.2.0", "write denyoom fast list")
         .summary("Adds elements to the tail of an existing list").adds("rpush").key(1, "RW insert").run(|request, view, output| push(request, view, output, Right, false)),
-]).needs(Level::TYPES);
+]);
 
 fn push(
     request: &Request<'_>,

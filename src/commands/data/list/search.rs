@@ -7,7 +7,7 @@ use bytes::Bytes;
 use super::end::End;
 use crate::commands::protocol::{Args, Failure, Output, Request, integer};
 use crate::commands::spec::{Family, row};
-use crate::model::{Edit, Element, Elements, Feature, Kind, Level};
+use crate::model::{Edit, Element, Elements, Kind};
 use crate::store::{Collection, Fault, View};
 
 #[rustfmt::skip]
@@ -18,7 +18,7 @@ pub(crate) const COMMANDS: Family = Family::new("list", &[
         .summary("Returns the indexes at which a list has an element").key(1, "RO access").run(lpos),
     row("lrem", 4, "key count element", "1.0.0", "write list")
         .summary("Removes occurrences of an element from a list").removes("lrem").key(1, "RW delete").run(lrem),
-]).needs(Level::TYPES);
+]);
 
 /// The memory of one match.
 const MATCH_BYTES: usize = size_of::<usize>();
@@ -147,11 +147,9 @@ fn linsert(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> R
 
 fn lrem(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
     let (from, count) = directed(request.integer(2)?);
-    let (key, element, may_filter) =
-        (request.key(1)?, request.word(3), view.level().has(Feature::ListFilters));
+    let (key, element) = (request.key(1)?, request.word(3));
     let list = view.collection(&key, Kind::List)?;
-    let mut matches =
-        Matches { max_runs: if may_filter { MAX_RUNS } else { usize::MAX }, ..Matches::default() };
+    let mut matches = Matches::default();
     let is_match = |(rank, (name, _)): (usize, (&[u8], &[u8]))| (name == element).then_some(rank);
     let (ranks, count) = (0..list.len(), zero_as_unlimited(count));
     match from {
@@ -168,17 +166,15 @@ fn lrem(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Resu
 #[derive(Default)]
 struct Matches {
     count: usize,
-    /// Adjacent ranks, in the order of the search.
+    /// Adjacent ranks, in the order of the search. Past [`MAX_RUNS`], the last run also covers elements that do not match.
     runs: Vec<Range<usize>>,
-    /// Past this many, the last run also covers elements that do not match.
-    max_runs: usize,
 }
 
 impl Matches {
     fn extend(&mut self, ranks: impl Iterator<Item = usize>) {
         for rank in ranks {
             self.count += 1;
-            let is_full = self.runs.len() > self.max_runs;
+            let is_full = self.runs.len() > MAX_RUNS;
             match self.runs.last_mut() {
                 Some(run) if is_full || run.end == rank || run.start == rank + 1 => {
                     *run = run.start.min(rank)..run.end.max(rank + 1);
@@ -191,7 +187,7 @@ impl Matches {
     fn removal(mut self, element: Bytes) -> Edit {
         self.runs.sort_unstable_by_key(|run| run.start);
         match &self.runs[..] {
-            [first, .., last] if self.runs.len() > self.max_runs => {
+            [first, .., last] if self.runs.len() > MAX_RUNS => {
                 Edit::RemoveEqual { ranks: first.start..last.end, element: Element(element) }
             }
             _ => Edit::RemoveRanges(self.runs),
@@ -203,8 +199,8 @@ impl Matches {
 mod tests {
     use super::*;
 
-    fn removal(ranks: &[usize], max_runs: usize) -> Edit {
-        let mut matches = Matches { max_runs, ..Matches::default() };
+    fn removal(ranks: &[usize]) -> Edit {
+        let mut matches = Matches::default();
         matches.extend(ranks.iter().copied());
         assert_eq!(matches.count, ranks.len());
         matches.removal("e".into())
@@ -213,9 +209,13 @@ mod tests {
     #[test]
     fn adjacent_ranks_form_one_range_and_many_ranges_one_span() {
         for ranks in [[1, 2, 3, 5, 7, 8, 11], [11, 8, 7, 5, 3, 2, 1]] {
-            assert_eq!(removal(&ranks, 4), Edit::RemoveRanges(vec![1..4, 5..6, 7..9, 11..12]));
-            assert_eq!(removal(&ranks, 2), Edit::RemoveEqual { ranks: 1..12, element: Element("e".into()) });
+            assert_eq!(removal(&ranks), Edit::RemoveRanges(vec![1..4, 5..6, 7..9, 11..12]));
         }
-        assert_eq!(removal(&[], 2).count(), 0);
+        let mut apart = Vec::from_iter((0..MAX_RUNS + 2).map(|run| 1 + 2 * run));
+        let span = Edit::RemoveEqual { ranks: 1..2 * MAX_RUNS + 4, element: Element("e".into()) };
+        assert_eq!(removal(&apart), span);
+        apart.reverse();
+        assert_eq!(removal(&apart), span);
+        assert_eq!(removal(&[]).count(), 0);
     }
 }

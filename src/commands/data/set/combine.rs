@@ -6,7 +6,7 @@ use super::members::write_set;
 use crate::commands::data::keyed::{self, Aggregate, Input, Operation};
 use crate::commands::protocol::{Failure, Output, Request, integer};
 use crate::commands::spec::{Family, row};
-use crate::model::{Kind, Level};
+use crate::model::Kind;
 use crate::store::View;
 
 #[rustfmt::skip]
@@ -25,7 +25,7 @@ pub(crate) const COMMANDS: Family = Family::new("set", &[
         .summary("Lists the members that any of the sets has").keys(1, -1, 1, "RO access").run(sunion),
     row("sunionstore", -3, "destination key [key ...]", "1.0.0", "write denyoom set")
         .summary("Stores the members that any of the sets has").adds("sunionstore").key(1, "OW update").keys(2, -1, 1, "RO access").run(sunionstore),
-]).needs(Level::TYPES);
+]);
 
 fn inputs(
     request: &Request<'_>,

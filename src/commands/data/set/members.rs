@@ -4,7 +4,7 @@ use crate::commands::data::keyed;
 use crate::commands::data::object::is_intset;
 use crate::commands::protocol::{Failure, Output, Request};
 use crate::commands::spec::{Family, row};
-use crate::model::{Edit, Elements, Kind, Level};
+use crate::model::{Edit, Elements, Kind};
 use crate::store::{Collection, View};
 
 #[rustfmt::skip]
@@ -29,7 +29,7 @@ pub(crate) const COMMANDS: Family = Family::new("set", &[
         .summary("Removes members from a set").removes("srem").key(1, "RW delete").run(srem),
     row("sscan", -3, "key cursor [MATCH pattern] [COUNT count]", "2.8.0", "readonly set random")
         .summary("Returns a page of the members of a set").key(1, "RO access").run(sscan),
-]).needs(Level::TYPES);
+]);
 
 pub(super) fn write_set<'a, T>(members: impl ExactSizeIterator<Item = (&'a [u8], T)>, output: &mut Output) {
     output.set(members.len());

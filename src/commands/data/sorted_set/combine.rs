@@ -3,7 +3,7 @@
 use crate::commands::data::keyed::{self, Aggregate, Input, Listing, Operation};
 use crate::commands::protocol::{Failure, Output, Request, float};
 use crate::commands::spec::{Family, row};
-use crate::model::{Kind, Level, Score};
+use crate::model::{Kind, Score};
 use crate::store::{Collection, Value, View};
 
 #[rustfmt::skip]
@@ -22,7 +22,7 @@ pub(crate) const COMMANDS: Family = Family::new("sorted-set", &[
         .summary("Lists the members that any of the sorted sets has").counted_keys(1, "RO access").run(zunion),
     row("zunionstore", -4, STORE_SYNTAX, "2.0.0", "write denyoom movablekeys sortedset")
         .summary("Stores the members that any of the sorted sets has").adds("zunionstore").key(1, "OW update").counted_keys(2, "RO access").run(zunionstore),
-]).needs(Level::TYPES);
+]);
 
 const LIST_SYNTAX: &str =
     "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>] [WITHSCORES]";

@@ -3,7 +3,7 @@
 use crate::commands::data::keyed;
 use crate::commands::protocol::{Failure, Output, Request, float};
 use crate::commands::spec::{Family, row};
-use crate::model::{Edit, Elements, Kind, Level, Score};
+use crate::model::{Edit, Elements, Kind, Score};
 use crate::store::View;
 
 #[rustfmt::skip]
@@ -28,7 +28,7 @@ pub(crate) const COMMANDS: Family = Family::new("sorted-set", &[
         .summary("Returns a page of the members of a sorted set").key(1, "RO access").run(zscan),
     row("zscore", 3, "key member", "1.2.0", "readonly fast sortedset")
         .summary("Returns the score of a member").key(1, "RO access").run(zscore),
-]).needs(Level::TYPES);
+]);
 
 /// The options of ZADD.
 #[derive(Clone, Copy, Default)]

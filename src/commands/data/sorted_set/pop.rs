@@ -5,7 +5,7 @@ use std::ops::Range;
 use crate::commands::data::keyed::{self, Listing, Pair};
 use crate::commands::protocol::{Failure, Output, Protocol, Request, integer};
 use crate::commands::spec::{Blocking, Family, row};
-use crate::model::{Key, Kind, Level};
+use crate::model::{Key, Kind};
 use crate::store::View;
 
 #[rustfmt::skip]
@@ -28,7 +28,7 @@ pub(crate) const COMMANDS: Family = Family::new("sorted-set", &[
         .summary("Removes and returns the members with the highest scores").removes("zpopmax").key(1, "RW access delete").run(zpopmax),
     row("zpopmin", -2, "key [count]", "5.0.0", "write fast sortedset takes_count")
         .summary("Removes and returns the members with the lowest scores").removes("zpopmin").key(1, "RW access delete").run(zpopmin),
-]).needs(Level::TYPES);
+]);
 
 #[derive(Clone, Copy)]
 enum End {

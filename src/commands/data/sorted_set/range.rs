@@ -6,7 +6,7 @@ use super::interval::{By, Interval};
 use crate::commands::data::keyed::Listing;
 use crate::commands::protocol::{Failure, Output, Request};
 use crate::commands::spec::{Family, row};
-use crate::model::{Edit, Kind, Level};
+use crate::model::{Edit, Kind};
 use crate::store::{Collection, View};
 
 #[rustfmt::skip]
@@ -35,7 +35,7 @@ pub(crate) const COMMANDS: Family = Family::new("sorted-set", &[
         .summary("Lists the members between two names, highest first").key(1, "RO access").run(zrevrangebylex),
     row("zrevrangebyscore", -4, "key max min [WITHSCORES] [LIMIT offset count]", "2.2.0", "readonly sortedset")
         .summary("Lists the members between two scores, highest first").key(1, "RO access").run(zrevrangebyscore),
-]).needs(Level::TYPES);
+]);
 
 /// The way in which a command takes its arguments.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -5,7 +5,7 @@ use super::draft::{DELIVERY_BYTES, Draft, Member};
 use super::{reply, syntax};
 use crate::commands::protocol::{Args, Failure, Output, Request, integer};
 use crate::commands::spec::{Family, row};
-use crate::model::{Delivery, Group, Level, StreamId, Timestamp};
+use crate::model::{Delivery, Group, StreamId, Timestamp};
 use crate::store::View;
 
 #[rustfmt::skip]
@@ -16,8 +16,8 @@ pub(crate) const COMMANDS: Family = Family::new("stream", &[
         [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID last-id]", "5.0.0", "write fast stream random")
         .summary("Gives pending entries to a consumer, if they are idle").key(1, "RW update").run(xclaim),
     row("xnack", -7, "key group <SILENT | FAIL | FATAL> IDS numids id [id ...] [RETRYCOUNT count] [FORCE]", "8.8.0", "write fast stream")
-        .summary("Releases pending entries, so that any consumer can claim them at once").key(1, "RW update").needs(Level::CEILING).run(xnack),
-]).needs(Level::TYPES);
+        .summary("Releases pending entries, so that any consumer can claim them at once").key(1, "RW update").run(xnack),
+]);
 
 /// XAUTOCLAIM claims this many entries without COUNT, and visits this many for each that it may claim.
 const DEFAULT_COUNT: usize = 100;

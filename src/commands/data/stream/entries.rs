@@ -5,7 +5,7 @@ use super::trim::Trim;
 use super::{reply, syntax};
 use crate::commands::protocol::{Failure, Output, Request};
 use crate::commands::spec::{Family, row};
-use crate::model::{Level, Section, StreamHeader, StreamId, Timestamp, encode_element};
+use crate::model::{Section, StreamHeader, StreamId, Timestamp, encode_element};
 use crate::store::View;
 
 #[rustfmt::skip]
@@ -25,7 +25,7 @@ pub(crate) const COMMANDS: Family = Family::new("stream", &[
         .summary("Sets the last id and the counters of a stream").adds("xsetid").key(1, "RW update").run(xsetid),
     row("xtrim", -4, "key <MAXLEN | MINID> [= | ~] threshold [LIMIT count] [KEEPREF | DELREF | ACKED]", "5.0.0", "write stream random")
         .summary("Removes the oldest entries").removes("xtrim").key(1, "RW delete").run(xtrim),
-]).needs(Level::TYPES);
+]);
 
 /// The id that XADD asks for.
 #[derive(Clone, Copy, PartialEq, Eq)]

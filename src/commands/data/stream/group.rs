@@ -4,7 +4,7 @@ use super::draft::{Draft, Member};
 use super::{reply, syntax};
 use crate::commands::protocol::{Failure, Output, Request};
 use crate::commands::spec::{Control, Family, row};
-use crate::model::{Group, Level, Section, StreamId};
+use crate::model::{Group, Section, StreamId};
 use crate::store::View;
 
 #[rustfmt::skip]
@@ -21,7 +21,7 @@ pub(crate) const COMMANDS: Family = Family::new("stream", &[
     row("xgroup|help", 2, "", "5.0.0", "loading stale stream").summary("Lists the subcommands").control(Control::Help),
     row("xgroup|setid", -5, "key group <id | $> [ENTRIESREAD entries-read]", "5.0.0", "write stream")
         .summary("Sets the last delivered id of a group").adds("xgroup-setid").key(2, "RW update").run(set_id),
-]).needs(Level::TYPES);
+]);
 
 const NO_STREAM: Failure = Failure::of(
     "ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use the MKSTREAM option \

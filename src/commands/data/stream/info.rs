@@ -5,7 +5,7 @@ use super::trim::STEP_ENTRIES;
 use super::{reply, syntax};
 use crate::commands::protocol::{Failure, Output, Request};
 use crate::commands::spec::{Control, Family, row};
-use crate::model::{Group, Level, Section, StreamId, Timestamp};
+use crate::model::{Group, Section, StreamId, Timestamp};
 use crate::store::{Stream, View};
 
 #[rustfmt::skip]
@@ -18,7 +18,7 @@ pub(crate) const COMMANDS: Family = Family::new("stream", &[
     row("xinfo|help", 2, "", "5.0.0", "loading stale stream").summary("Lists the subcommands").control(Control::Help),
     row("xinfo|stream", -3, "key [FULL [COUNT count]]", "5.0.0", "readonly stream")
         .summary("Describes a stream").key(2, "RO access").run(stream),
-]).needs(Level::TYPES);
+]);
 
 /// The length of the lists of FULL without COUNT.
 const DEFAULT_COUNT: usize = 10;

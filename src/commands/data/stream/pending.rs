@@ -6,7 +6,7 @@ use super::draft::{Draft, open};
 use super::{reply, syntax};
 use crate::commands::protocol::{Failure, Output, Request};
 use crate::commands::spec::{Family, row};
-use crate::model::{Level, Section, StreamId};
+use crate::model::{Section, StreamId};
 use crate::store::{Stream, View};
 
 #[rustfmt::skip]
@@ -15,7 +15,7 @@ pub(crate) const COMMANDS: Family = Family::new("stream", &[
         .summary("Acknowledges pending entries of a group").key(1, "RW update").run(xack),
     row("xpending", -3, "key group [[IDLE min-idle-time] first last count [consumer]]", "5.0.0", "readonly stream random")
         .summary("Summarizes or lists the pending entries of a group").key(1, "RO access").run(xpending),
-]).needs(Level::TYPES);
+]);
 
 /// The pending entries that XPENDING lists.
 struct Filter<'a> {

@@ -10,7 +10,7 @@ use super::{reply, syntax};
 use crate::commands::protocol::{Failure, Output, Protocol, Request, integer};
 use crate::commands::spec::{Family, Wait, row};
 use crate::model::limits::MAX_DEADLINE_MS;
-use crate::model::{Delivery, Demand, Level, StreamId};
+use crate::model::{Delivery, Demand, StreamId};
 use crate::store::{Stream, View};
 
 #[rustfmt::skip]
@@ -20,7 +20,7 @@ pub(crate) const COMMANDS: Family = Family::new("stream", &[
     row("xreadgroup", -7, "GROUP group consumer [COUNT count] [BLOCK milliseconds] [CLAIM min-idle-time] [NOACK] STREAMS key [key ...] id [id ...]",
         "5.0.0", "write blocking movablekeys stream")
         .summary("Delivers new entries to a consumer, or its pending ones again").stream_keys(4, "RW access").blocks_if(wait).run(read),
-]).needs(Level::TYPES);
+]);
 
 struct Options<'a> {
     member: Option<Member<'a>>,

@@ -8,7 +8,7 @@ use super::draft::Draft;
 use super::{reply, syntax};
 use crate::commands::protocol::{Args, Failure, Output, Request, integer};
 use crate::commands::spec::{Family, row};
-use crate::model::{Level, Section, StreamHeader, StreamId};
+use crate::model::{Section, StreamHeader, StreamId};
 use crate::store::{Stream, View};
 
 #[rustfmt::skip]
@@ -17,7 +17,7 @@ pub(crate) const COMMANDS: Family = Family::new("stream", &[
         .summary("Acknowledges pending entries of a group, and removes them").removes("xdel").key(1, "RW update delete").run(xackdel),
     row("xdelex", -5, "key [KEEPREF | DELREF | ACKED] IDS numids id [id ...]", "8.2.0", "write fast stream removes_by_rank")
         .summary("Removes entries by id, with regard to consumer groups").removes("xdel").key(1, "RW delete").run(xdelex),
-]).needs(Level::TAGS);
+]);
 
 /// The replies for one id.
 const ABSENT: i64 = -1;

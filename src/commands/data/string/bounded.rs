@@ -8,7 +8,7 @@ use crate::commands::data::expiry::Unit;
 use crate::commands::decimal::{Decimal, Number};
 use crate::commands::protocol::{Failure, Output, Request, integer};
 use crate::commands::spec::{Family, row};
-use crate::model::{Expiry, Level};
+use crate::model::Expiry;
 use crate::store::View;
 
 #[rustfmt::skip]
@@ -18,7 +18,7 @@ pub(crate) const COMMANDS: Family = Family::new("string", &[
         .summary("Increments a number within bounds, and sets its expiration time")
         .adds_by(|request| if (2..request.len()).any(|at| request.is(at, "BYFLOAT")) { "incrbyfloat" } else { "incrby" })
         .key(1, "RW access update").run(increx),
-]).needs(Level::TAGS);
+]);
 
 const OVERFLOW: Failure = Failure::of("ERR applied increment would overflow");
 const INFINITE: Failure = Failure::of("ERR applied increment would be Infinity");

@@ -4,7 +4,6 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use crate::commands::protocol::{Args, Failure, Output, Request};
 use crate::commands::spec::{Family, row};
-use crate::model::Level;
 use crate::store::View;
 
 #[rustfmt::skip]
@@ -13,7 +12,7 @@ pub(crate) const COMMANDS: Family = Family::new("string", &[
         .summary("Deletes a key if its value or its digest meets a condition").key(1, "RW delete").run(delex),
     row("digest", 2, "key", "8.4.0", "readonly fast string")
         .summary("Returns the XXH3 hash of a value").key(1, "RO access").run(digest),
-]).needs(Level::TAGS);
+]);
 
 const DIGEST_DIGITS: usize = 16;
 

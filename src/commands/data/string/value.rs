@@ -8,7 +8,7 @@ use super::condition::Comparison;
 use crate::commands::data::expiry::{Unit, was_there};
 use crate::commands::protocol::{Failure, Output, Request, integer};
 use crate::commands::spec::{Family, Plan, Results, Shape, Spread, finders, row};
-use crate::model::{Command, Condition, Expiry, Key, Level, Outcome, Query};
+use crate::model::{Command, Condition, Expiry, Key, Outcome, Query};
 use crate::store::View;
 
 #[rustfmt::skip]
@@ -28,7 +28,7 @@ pub(crate) const COMMANDS: Family = Family::new("string", &[
     row("mset", -3, "key value [key value ...]", "1.0.1", "write denyoom string")
         .summary("Atomically sets one or more keys").spread(Spread::Pairs).keys(1, -1, 2, "OW update").plan(mset),
     row("msetex", -4, "numkeys key value [key value ...] [NX | XX] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]", "8.4.0", "write denyoom movablekeys string")
-        .summary("Atomically sets one or more keys with a shared expiration time").counted_pairs(1, "OW update").run(msetex).needs(Level::TAGS),
+        .summary("Atomically sets one or more keys with a shared expiration time").counted_pairs(1, "OW update").run(msetex),
     row("msetnx", -3, "key value [key value ...]", "1.0.1", "write denyoom string")
         .summary("Atomically sets one or more keys if none of them exists").keys(1, -1, 2, "OW insert").run(msetnx),
     row("psetex", 4, "key milliseconds value", "2.6.0", "write denyoom string")
@@ -161,7 +161,12 @@ fn set(request: &Request<'_>, plan: &mut Plan) -> Result<Option<Shape>, Failure>
     let mut condition = options.condition();
     if options.get {
         plan.ask(Query::Get(key.clone()));
-        condition = plan.on_string(condition);
+        // The command leaves a collection alone.
+        condition = match condition {
+            Condition::Always => Condition::AbsentOrString,
+            Condition::Present => Condition::String,
+            other => other,
+        };
     }
     plan.change(Command::Set { key, value, expiry, condition });
     Ok(Some(Shape::new(if options.get { value_before } else { written })))
@@ -213,7 +218,7 @@ fn psetex(request: &Request<'_>, plan: &mut Plan) -> Result<Option<Shape>, Failu
 fn getset(request: &Request<'_>, plan: &mut Plan) -> Result<Option<Shape>, Failure> {
     let (key, value) = (request.key(1)?, request.share(2));
     plan.ask(Query::Get(key.clone()));
-    let condition = plan.on_string(Condition::Always);
+    let condition = Condition::AbsentOrString;
     plan.change(Command::Set { key, value, expiry: Expiry::Never, condition });
     Ok(Some(Shape::new(value_before)))
 }
@@ -221,7 +226,7 @@ fn getset(request: &Request<'_>, plan: &mut Plan) -> Result<Option<Shape>, Failu
 fn getdel(request: &Request<'_>, plan: &mut Plan) -> Result<Option<Shape>, Failure> {
     let key = request.key(1)?;
     plan.ask(Query::Get(key.clone()));
-    plan.change(Command::Delete { key, condition: plan.on_string(Condition::Always) });
+    plan.change(Command::Delete { key, condition: Condition::AbsentOrString });
     Ok(Some(Shape::new(value_before)))
 }
 
@@ -235,7 +240,7 @@ fn getex(request: &Request<'_>, plan: &mut Plan) -> Result<Option<Shape>, Failur
     if options.deadline.is_none() {
         return Ok(Some(Shape::new(value)));
     }
-    plan.change(Command::Expire { key, expiry, condition: plan.on_string(Condition::Always) });
+    plan.change(Command::Expire { key, expiry, condition: Condition::AbsentOrString });
     Ok(Some(Shape::new(value_before)))
 }
 

@@ -8,14 +8,14 @@ use super::offer::{Conflict, Offer, Verdict, VictimRequest};
 use crate::commands::data::dump;
 use crate::commands::protocol::{Failure, Output, Request};
 use crate::commands::spec::{Family, row};
-use crate::model::{ClockOffset, Expiry, Key, Kind, Level};
+use crate::model::{ClockOffset, Expiry, Key, Kind};
 use crate::store::{Entry, Rights, Stream, View};
 
 #[rustfmt::skip]
 pub(crate) const COMMANDS: Family = Family::new("generic", &[
     row("undo", -4, "offer payload key [key ...]", "7.2.0", "write denyoom noscript keyspace dangerous")
         .summary("Internal: brings one key back for kvorum undo").adds("restore").keys(3, -1, 1, "RW update").run(undo),
-]).needs(Level::CLASSES);
+]);
 
 const MISMATCH: Failure =
     Failure::of("ERR the value is incomplete: a flush or an eviction has removed a part of it");
@@ -64,7 +64,7 @@ fn victim(wanted: VictimRequest, key: &Key, view: &mut View<'_>, output: &mut Ou
     output.integer(stored.recency as i64);
     output.integer(stored.entry.cost(key) as i64);
     if wanted == VictimRequest::Evict {
-        view.evict(key)?;
+        view.evict(key);
     }
     Ok(())
 }

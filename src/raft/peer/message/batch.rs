@@ -1,4 +1,4 @@
-//! A batch of commands that a member forwards to the leader, and the description of its replies. From level 4 on.
+//! A batch of commands that a member forwards to the leader, and the description of its replies.
 
 use std::sync::Arc;
 
@@ -41,18 +41,15 @@ pub(crate) struct BatchMessage {
     origin: u64,
     #[prost(fixed64, tag = "10")]
     digest: u64,
-    /// An older leader ignores it.
     #[prost(message, optional, tag = "20")]
     turn: Option<TurnMessage>,
-    /// These two as `model::pops` encodes them, or empty. From level 5 on.
+    /// These two as `model::pops` encodes them, or empty.
     #[prost(bytes = "vec", tag = "21")]
     pop_id: Vec<u8>,
     #[prost(bytes = "vec", tag = "22")]
     receipts: Vec<u8>,
-    /// An older leader ignores it.
     #[prost(bool, tag = "30")]
     reports_reads: bool,
-    /// From level 6 on.
     #[prost(uint32, tag = "31")]
     victims: u32,
     /// An older leader ignores them.
@@ -205,7 +202,7 @@ pub(crate) struct RepliesMessage {
     /// A hash slot, 16384 for all of them, or 16385 for the keys that stay together.
     #[prost(uint32, optional, tag = "6")]
     misrouted: Option<u32>,
-    /// The start of each failure, and the index of its code in [`Code::ALL`]. Version 0.1 sends neither.
+    /// The start of each failure, and the index of its code in [`Code::ALL`].
     #[prost(uint32, repeated, tag = "7")]
     failure_starts: Vec<u32>,
     #[prost(uint32, repeated, tag = "8")]
@@ -219,7 +216,6 @@ pub(crate) struct RepliesMessage {
     crossings: Vec<CrossingMessage>,
     #[prost(bytes = "bytes", repeated, tag = "31")]
     reads: Vec<Bytes>,
-    /// From level 5 on.
     #[prost(message, repeated, tag = "30")]
     script_calls: Vec<ScriptCallMessage>,
 }

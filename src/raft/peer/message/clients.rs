@@ -1,4 +1,4 @@
-//! Messages about the Redis clients of another member. Raft only carries them. A version before 0.6 rejects them.
+//! Messages about the Redis clients of another member. Raft only carries them.
 
 use bytes::Bytes;
 

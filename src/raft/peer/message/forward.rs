@@ -272,7 +272,7 @@ impl From<&Found> for ItemMessage {
 impl ItemMessage {
     pub(super) fn item(self) -> Option<Item> {
         Some(Item {
-            key: Key::parse(self.key).ok()?,
+            key: Key::new(self.key).ok()?,
             size: self.size,
             version: Version(self.version),
             deadline: self.deadline.map(Timestamp),

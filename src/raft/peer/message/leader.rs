@@ -1,4 +1,4 @@
-//! Requests about state that only the leader has, and that is not in the log. From level 4 on.
+//! Requests about state that only the leader has, and that is not in the log.
 
 use bytes::Bytes;
 
@@ -31,7 +31,7 @@ struct SubscriberCount {
 #[derive(Clone, Copy, PartialEq, prost::Message)]
 pub(crate) struct KillScript {}
 
-/// Asks for a read lease. From level 5 on.
+/// Asks for a read lease.
 #[derive(Clone, Copy, PartialEq, prost::Message)]
 pub(crate) struct LeaseRequest {}
 

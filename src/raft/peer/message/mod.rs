@@ -11,7 +11,8 @@
 //!                                                 each has a number, and the answers come in any order
 //! ```
 //!
-//! From feature level 5 on, members run `Append` and `Converse` on framed connections, and send heartbeats by `Converse`.
+//! A node runs `Append` and `Converse` on framed connections, and sends heartbeats by `Converse`. It also serves both over
+//! gRPC, which the previous release uses for other shards, and below the floor.
 //!
 //! The [`Envelope`] names sender and receiver. It is metadata of every call and stream, so a node checks it
 //! before it reads the message. Tags never change their meaning, and unknown fields are skipped.

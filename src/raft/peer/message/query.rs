@@ -60,7 +60,7 @@ impl From<&Query> for QueryMessage {
 impl QueryMessage {
     /// The query, if it is one.
     pub(crate) fn query(&self) -> Option<Query> {
-        let key = || Some(Key::parse(self.key.clone()).ok()?.in_database(Database::new(self.database).ok()?));
+        let key = || Some(Key::new(self.key.clone()).ok()?.in_database(Database::new(self.database).ok()?));
         Some(match self.kind {
             GET => Query::Get(key()?),
             DESCRIBE => Query::Describe(key()?),

@@ -103,7 +103,7 @@ pub(crate) struct Append {
     /// Too few voters answer the leader, so it can decide nothing.
     #[prost(bool, tag = "6")]
     pub(crate) quorum_lost: bool,
-    /// The follower holds a read lease, so it should send a receipt before it syncs. From level 6 on.
+    /// The follower holds a read lease, so it should send a receipt before it syncs.
     #[prost(bool, tag = "7")]
     pub(crate) wants_receipt: bool,
     /// The wall clocks of the voters minus cluster time. An older version neither sends nor reads it.
@@ -300,7 +300,7 @@ pub(crate) struct ReadableFrom {
 }
 
 /// Notes for the leader: keys that were read, as (slot, version, slot, version, ..), whether an empty
-/// entry is wanted, and from level 5 on a fence.
+/// entry is wanted, and a fence.
 #[derive(Clone, PartialEq, prost::Message)]
 pub(crate) struct Notes {
     #[prost(uint64, repeated, tag = "1")]
@@ -311,7 +311,7 @@ pub(crate) struct Notes {
     pub(crate) fence: Option<FenceMessage>,
 }
 
-/// Asks whether a client at this IP address is asking the member for its role. From level 5 on.
+/// Asks whether a client at this IP address is asking the member for its role.
 #[derive(Clone, PartialEq, prost::Message)]
 pub(crate) struct Probe {
     #[prost(string, tag = "1")]
@@ -375,7 +375,7 @@ pub(crate) enum PeerRequest {
     Probe(Probe),
     #[prost(message, tag = "26")]
     LeaseRequest(LeaseRequest),
-    /// Syncs the entries in the log. Versions before 0.4 reject it.
+    /// Syncs the entries in the log.
     #[prost(message, tag = "27")]
     SyncLog(()),
     #[prost(message, tag = "28")]
@@ -439,7 +439,7 @@ pub(crate) struct StreamedRequest {
     /// A request of another shard. It reaches neither raft nor cluster time.
     #[prost(bytes = "bytes", optional, tag = "4")]
     pub(crate) shard: Option<Bytes>,
-    /// Set in each message of a request that needs several. From level 8 on.
+    /// Set in each message of a request that needs several.
     #[prost(message, optional, tag = "5")]
     pub(crate) piece: Option<Box<Piece>>,
 }

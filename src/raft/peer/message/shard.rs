@@ -1,4 +1,4 @@
-//! The messages between shards. From level 4 on.
+//! The messages between shards.
 //!
 //! Any node of a shard answers them, and passes writes on to its leader. A response carries the catalog if the
 //! responder's is newer.
@@ -13,9 +13,7 @@ use super::batch::CrossingMessage;
 use super::envelope::Id;
 use super::leader::Subscribers;
 use super::stats::{ShardStats, StatsRequest};
-use super::work::{
-    DemandMessage, ExecuteReply, ExecuteRequest, KeyMessage, ListReply, ListRequest, ReplyMessage, Work,
-};
+use super::work::{ExecuteReply, ExecuteRequest, KeyMessage, ListReply, ListRequest, ReplyMessage, Work};
 use crate::model::{Policy, StoreLimits, Tag};
 
 #[derive(Clone, PartialEq, Message)]
@@ -31,7 +29,7 @@ pub(crate) struct ShardRequest {
     pub(crate) version: u64,
     #[prost(uint64, tag = "4")]
     pub(crate) left_ms: u64,
-    /// Set for a write to a shard that has named its term. From level 5 on.
+    /// Set for a write to a shard that has named its term.
     #[prost(message, optional, tag = "5")]
     pub(crate) tag: Option<WriteTag>,
     #[prost(
@@ -79,9 +77,6 @@ pub(crate) enum ShardCall {
     /// Why a key is absent.
     #[prost(message, tag = "17")]
     Gone(KeyMessage),
-    /// Only version 0.1 sends it.
-    #[prost(message, tag = "18")]
-    Await(AwaitRequest),
     #[prost(message, tag = "19")]
     Watch(WatchRequest),
     #[prost(message, tag = "20")]
@@ -97,19 +92,19 @@ pub(crate) enum ShardCall {
     CopyAccounts(()),
     #[prost(message, tag = "24")]
     KillScript(()),
-    /// Asks for the stats of all members. From level 5 on.
+    /// Asks for the stats of all members.
     #[prost(message, tag = "30")]
     Stats(StatsRequest),
-    /// Asks for the number of keys that the rules of this encoded catalog's proposal give to other shards. From level 5 on.
+    /// Asks for the number of keys that the rules of this encoded catalog's proposal give to other shards.
     #[prost(bytes = "bytes", tag = "31")]
     Misplaced(Bytes),
-    /// Asks shard 0 for the change that gives a shard its libraries. From level 5 on.
+    /// Asks shard 0 for the change that gives a shard its libraries.
     #[prost(message, tag = "35")]
     Libraries(LibrariesRequest),
-    /// Makes a shard copy the libraries now. From level 5 on.
+    /// Makes a shard copy the libraries now.
     #[prost(message, tag = "36")]
     CopyLibraries(()),
-    /// Asks for the eviction rules and the totals of their classes, after a read barrier. From level 6 on.
+    /// Asks for the eviction rules and the totals of their classes, after a read barrier.
     #[prost(message, tag = "37")]
     Eviction(()),
     /// Makes the responder take a snapshot and hold it open.
@@ -130,7 +125,7 @@ pub(crate) struct ShardResponse {
     /// The leader of the responder; 0 if it has none.
     #[prost(uint64, tag = "3")]
     pub(crate) leader: u64,
-    /// Its term and its last applied entry, for [tags](WriteTag); both 0 below level 5.
+    /// Its term and its last applied entry, for [tags](WriteTag); both 0 if it takes none.
     #[prost(uint64, tag = "4")]
     pub(crate) term: u64,
     #[prost(uint64, tag = "5")]
@@ -235,10 +230,10 @@ pub(crate) struct StatusReply {
     /// The epoch of the catalog in its store.
     #[prost(uint64, tag = "17")]
     pub(crate) epoch: u64,
-    /// The kinds of `cross_slot_requests`, if it is detailed. Version 0.1 sends none.
+    /// The kinds of `cross_slot_requests`, if it is detailed.
     #[prost(message, repeated, tag = "18")]
     pub(crate) crossings: Vec<CrossingMessage>,
-    /// The hash of its libraries; 0 below level 5.
+    /// The hash of its libraries.
     #[prost(fixed64, tag = "25")]
     pub(crate) libraries: u64,
     /// The hash of its eviction rules; 0 if it has never had any.
@@ -309,13 +304,6 @@ pub(crate) struct GoneReply {
     pub(crate) class: String,
 }
 
-/// Waits until a key has elements for a blocked client. The reply is whether one has.
-#[derive(Clone, PartialEq, Message)]
-pub(crate) struct AwaitRequest {
-    #[prost(message, repeated, tag = "1")]
-    pub(crate) demands: Vec<DemandMessage>,
-}
-
 /// Asks for the next events of a watch.
 #[derive(Clone, PartialEq, Message)]
 pub(crate) struct WatchRequest {
@@ -334,7 +322,7 @@ pub(crate) struct WatchRequest {
     /// Whether the responder waits for events. Otherwise it only checks the position.
     #[prost(bool, tag = "6")]
     pub(crate) waits: bool,
-    /// With `waits`: the responder sends the events that it has, even if there is none. An older version waits.
+    /// With `waits`: the responder sends the events that it has, even if there is none.
     #[prost(bool, tag = "7")]
     pub(crate) is_immediate: bool,
 }
@@ -380,10 +368,10 @@ pub(crate) struct FollowRequest {
     pub(crate) wants_keys: bool,
     #[prost(bool, tag = "3")]
     pub(crate) waits: bool,
-    /// Whether the responder may leave out the keys of strings. Version 0.1 ignores it.
+    /// Whether the responder may leave out the keys of strings.
     #[prost(bool, tag = "4")]
     pub(crate) skips_strings: bool,
-    /// Begins with the entries of this age. Version 0.1 begins at its end, as 0 does.
+    /// Begins with the entries of this age. 0 begins at the end.
     #[prost(uint64, tag = "5")]
     pub(crate) max_age_ms: u64,
 }

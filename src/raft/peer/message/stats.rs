@@ -23,10 +23,10 @@ pub(crate) struct StatsRequest {
     /// Also asks for the newest slow requests.
     #[prost(bool, tag = "4")]
     pub(crate) wants_slow: bool,
-    /// Asks only for the entries that contain this text, in lower case. An older version ignores it.
+    /// Asks only for the entries that contain this text, in lower case.
     #[prost(string, tag = "5")]
     pub(crate) filter: String,
-    /// Also starts a compaction of the log. An older version ignores it.
+    /// Also starts a compaction of the log.
     #[prost(message, optional, tag = "6")]
     pub(crate) compaction: Option<CompactionRequest>,
 }
@@ -51,12 +51,12 @@ pub(crate) struct StatsReply {
     /// Commands that the node could not serve since its start, and rejected logins.
     #[prost(uint64, tag = "3")]
     pub(crate) errors: u64,
-    /// Whether `log` has the requested entries. An older version ignores the request.
+    /// Whether `log` has the requested entries.
     #[prost(bool, tag = "4")]
     pub(crate) has_log: bool,
     #[prost(message, repeated, tag = "5")]
     pub(crate) log: Vec<HistoryEntry>,
-    /// `errors` by the names of their codes. An older version sends none.
+    /// `errors` by the names of their codes.
     #[prost(btree_map = "string, uint64", tag = "6")]
     pub(crate) errors_by_code: BTreeMap<String, u64>,
     /// Whether the requested compaction is running.

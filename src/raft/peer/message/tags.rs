@@ -1,4 +1,4 @@
-//! The tags of forwarded writes, and the request for a fence. From level 5 on.
+//! The tags of forwarded writes, and the request for a fence.
 
 use bytes::Bytes;
 use prost::Message;

@@ -8,8 +8,7 @@ use super::batch::{AbsenceMessage, BatchMessage, RepliesMessage};
 use super::forward::{Forwarded, ItemMessage, Parts, ReadAt, frames};
 use crate::commands::{Batch, Replies};
 use crate::model::{
-    Database, Demand, Feature, Key, Kind, Level, Listing, LogEntry, Mode, Principal, Query, StreamId,
-    Timestamp, Transaction, codec,
+    Database, Key, Kind, Level, Listing, LogEntry, Mode, Principal, Query, Timestamp, Transaction, codec,
 };
 use crate::raft::proposal::Reply;
 use crate::store::KeyScan;
@@ -78,7 +77,6 @@ pub(crate) struct ListReply {
     cursor: Option<u64>,
     #[prost(uint64, tag = "4")]
     now_ms: u64,
-    /// 0 below level 5.
     #[prost(uint32, tag = "5")]
     passed_percent: u32,
 }
@@ -101,24 +99,11 @@ pub(crate) struct ExecuteReply {
     bytes: Bytes,
 }
 
-#[derive(Clone, PartialEq, Message)]
-pub(crate) struct DemandMessage {
-    #[prost(message, required, tag = "1")]
-    key: KeyMessage,
-    #[prost(uint32, tag = "2")]
-    kind: u32,
-    #[prost(string, optional, tag = "3")]
-    after: Option<String>,
-    #[prost(bytes = "vec", optional, tag = "4")]
-    group: Option<Vec<u8>>,
-}
-
 impl Work {
     pub(crate) fn encode(transaction: &Transaction, reads: &[(usize, Query)]) -> Work {
-        // The other shard may run an older version.
-        let has_long_key = transaction.longest_key_bytes() > Level::TYPES.max_key_bytes();
         let entry = LogEntry {
-            level: if has_long_key { Level::LONG_KEYS } else { Level::TYPES },
+            // The other shard may be at another level.
+            level: Level::FLOOR,
             at: Timestamp(0),
             touches: Vec::new(),
             transactions: vec![transaction],
@@ -155,7 +140,7 @@ impl KeyMessage {
     }
 
     pub(crate) fn decode(self) -> Option<Key> {
-        Some(Key::parse(self.bytes).ok()?.in_database(Database::new(self.database).ok()?))
+        Some(Key::new(self.bytes).ok()?.in_database(Database::new(self.database).ok()?))
     }
 }
 
@@ -187,10 +172,10 @@ impl ListRequest {
 }
 
 impl ListReply {
-    pub(crate) fn encode((listing, now): (Listing, Timestamp), level: Level) -> ListReply {
+    pub(crate) fn encode((listing, now): (Listing, Timestamp)) -> ListReply {
         let (items, kinds) =
             listing.items.iter().map(|(item, kind)| (ItemMessage::from(item), *kind as u8)).unzip();
-        let passed_percent = if level.has(Feature::ScanProgress) { listing.passed_percent.into() } else { 0 };
+        let passed_percent = listing.passed_percent.into();
         ListReply { items, kinds, cursor: listing.cursor, now_ms: now.0, passed_percent }
     }
 
@@ -223,16 +208,5 @@ impl ExecuteReply {
 
     pub(crate) fn decode(self) -> Option<Replies> {
         self.replies.decode(self.bytes)
-    }
-}
-
-impl DemandMessage {
-    pub(crate) fn decode(self) -> Option<(Key, Demand)> {
-        let demand = match (self.after, self.group) {
-            (Some(id), _) => Demand::After(StreamId::parse(id.as_bytes(), 0)?),
-            (None, Some(group)) => Demand::Undelivered(group.into()),
-            (None, None) => Demand::Elements(Kind::from_code(self.kind.try_into().ok()?)?),
-        };
-        Some((self.key.decode()?, demand))
     }
 }

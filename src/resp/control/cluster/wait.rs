@@ -9,7 +9,6 @@ use tokio::time::{Instant, sleep_until, timeout_at};
 
 use crate::boxed::boxed;
 use crate::commands::{Failure, Output, Request, wait_timeout};
-use crate::model::Feature;
 use crate::resp::session::Session;
 use crate::service::{ClusterView, Kv};
 
@@ -91,10 +90,9 @@ pub(in crate::resp::control) async fn wait_for_disks(
     Ok(())
 }
 
-/// Whether the client's writes are in this shard, and all its members know the request to sync.
+/// Whether the client's writes are in this shard.
 fn can_sync(session: &Session, kv: &Kv) -> bool {
-    (!kv.shards.is_split() || session.is_on_cluster_port())
-        && (kv.level_in_force().has(Feature::LogSync) || kv.members.peer_addresses().len() == 1)
+    !kv.shards.is_split() || session.is_on_cluster_port()
 }
 
 /// Asks each member to sync its log once it has the leader's present entries, until enough have done so.

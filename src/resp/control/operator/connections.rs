@@ -36,15 +36,6 @@ impl Outcome {
     fn has_all_ids(&self) -> bool {
         self.missing_ids() == Some(0)
     }
-
-    /// Fails if an id may belong to a member that cannot be asked. The clients of a lost member are gone.
-    fn check_versions(&self) -> Result<(), Failure> {
-        match self.missing.iter().find(|cause| self.id_count.is_some() && matches!(cause, NoReply::TooOld(_)))
-        {
-            Some(cause) => Err(Failure::new(format!("ERR cannot reach a client of another node: {cause}"))),
-            None => Ok(()),
-        }
-    }
 }
 
 pub(crate) async fn list(
@@ -53,7 +44,6 @@ pub(crate) async fn list(
     output: &mut Output,
 ) -> Result<(), Failure> {
     let mut outcome = run(session, request).await?;
-    outcome.check_versions()?;
     // An error would take the list from operators and from the monitors of queues for as long as one member is down.
     for cause in &outcome.missing {
         outcome.reply.lines += &(Client::describe_remark(cause.to_string().replace(' ', "-")) + "\n");
@@ -68,7 +58,6 @@ pub(crate) async fn unblock(
     output: &mut Output,
 ) -> Result<(), Failure> {
     let outcome = run(session, request).await?;
-    outcome.check_versions()?;
     output.integer(outcome.reply.count as i64);
     Ok(())
 }

@@ -21,7 +21,7 @@ pub(crate) async fn run(
     let command = (0..request.len()).map(|at| request.share(at)).collect();
     let replies = boxed(kv.members.ask_others(&ClientsRequest { command, invalidations: None }, None)).await;
     match replies.into_iter().find_map(Result::err) {
-        Some(NoReply::Unreachable(node) | NoReply::TooOld(node)) => Err(Failure::new(format!(
+        Some(NoReply(node)) => Err(Failure::new(format!(
             "ERR node {node} has not confirmed the command, so it may hold only for the clients of the other nodes"
         ))),
         None => ok(output),

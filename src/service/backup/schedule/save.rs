@@ -15,7 +15,7 @@ use tokio::time::Instant;
 use super::prefix::Prefix;
 use crate::boxed::try_join_all;
 use crate::bucket::{Folder, Name, Saved, Upload};
-use crate::model::{BackupLine, Feature, Operation, Phase, RegistryChange};
+use crate::model::{BackupLine, Operation, Phase, RegistryChange};
 use crate::raft::message::StatusRequest;
 use crate::service::backup::whole::Backups;
 use crate::service::error::Error;
@@ -36,9 +36,7 @@ impl Backups {
         self.record_line(BackupLine { id: owner.line, cluster: prefix.cluster }).await?;
         let fingerprints = self.fingerprints().await.map_err(io::Error::other)?;
         let names = prefix.with(|_, folder| folder.backups()).await?;
-        // An older version sends no fingerprint.
-        let current =
-            owner.saved.filter(|saved| saved.fingerprints == fingerprints && !fingerprints.contains(&0));
+        let current = owner.saved.filter(|saved| saved.fingerprints == fingerprints);
         let name = match current
             .and_then(|saved| Name::parse(&saved.name))
             .filter(|name| names.first() == Some(name))
@@ -58,10 +56,9 @@ impl Backups {
         prefix.with(finish).await
     }
 
-    /// Below level 6 the store has no place for the record. On a full disk the record waits for a later look, so that
-    /// the backup is still taken.
+    /// On a full disk the record waits for a later look, so that the backup is still taken.
     pub(super) async fn record_line(&self, record: BackupLine) -> io::Result<()> {
-        if self.node.level().has(Feature::BackupLines) && self.node.registry().backup_line != Some(record) {
+        if self.node.registry().backup_line != Some(record) {
             let change = Operation::Registry(RegistryChange::BackupLine(Box::new(record)));
             match self.shards.change_here(change, Instant::now() + TIMEOUT).await {
                 Ok(_) | Err(Error::OutOfDisk) => {}

@@ -1,0 +1,91 @@
+//! Brings a follower with older data to [`Level::FLOOR`].
+//!
+//! A leader of this version raises the level before it takes any write (`leadership`). It asks nobody, because its election
+//! was the check: every message names at least the floor, and a member that does not support it rejects them all. A leader of
+//! the previous release raises only on request, and only if all members support the level. So a follower asks it.
+//!
+//! Until then the follower replicates, votes and reads. It is not ready, and its writes wait.
+
+use std::time::Duration;
+
+use tokio::time::sleep;
+
+use super::group::Group;
+use super::handle::Node;
+use crate::model::Level;
+use crate::raft::ClusterError;
+use crate::raft::cluster::admin_outcome;
+use crate::raft::outbound::PeerHandle;
+use crate::raft::peer::message::{AdminRequest, AdminTask, PeerRequest, PeerResponse};
+use crate::raft::peer::{CallError, Rejection};
+use crate::raft::read::Route;
+
+/// How often a node below the floor looks for a leader.
+const LEADER_CHECK_INTERVAL: Duration = Duration::from_millis(50);
+
+/// How long the leader may take to ask the members and to commit the raise.
+const RAISE_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// The delay after a request that has failed.
+const RETRY_DELAY: Duration = Duration::from_secs(1);
+
+impl Node {
+    /// Why the level stays below the floor, if the leader has named a cause.
+    pub(crate) fn floor_obstacle(&self) -> Option<String> {
+        self.group.floor_obstacle.lock().clone()
+    }
+}
+
+impl Group {
+    /// Returns once this node has applied the floor.
+    pub(super) async fn reach_floor(&self) {
+        while self.replica.level() < Level::FLOOR {
+            sleep(LEADER_CHECK_INTERVAL).await;
+            let Some(Route::There(leader, handle)) = self.leader.route() else { continue };
+            // The raise may be among the entries that this node still lacks.
+            self.replica.reached(self.hard_state.committed()).await;
+            let from = self.replica.level();
+            if from >= Level::FLOOR || !self.replica.readable().is_some_and(|store| store.is_initialized()) {
+                continue;
+            }
+            match request_raise(leader, &handle).await {
+                Ok(()) => {
+                    tracing::warn!(%from, to = %Level::FLOOR, "{}", Level::RAISED_TO_FLOOR);
+                    self.replica.wait_until(|replica| replica.level() >= Level::FLOOR).await;
+                }
+                Err(ClusterError::NoLeader) => {}
+                Err(cause) => {
+                    self.note_obstacle(from, &cause);
+                    sleep(RETRY_DELAY).await;
+                }
+            }
+        }
+        *self.floor_obstacle.lock() = None;
+    }
+
+    fn note_obstacle(&self, level: Level, cause: &ClusterError) {
+        let obstacle = format!(
+            "the cluster is at feature level {level}, and this version needs {}: {cause}",
+            Level::FLOOR
+        );
+        if self.floor_obstacle.lock().replace(obstacle.clone()).as_ref() != Some(&obstacle) {
+            tracing::error!(reason = obstacle, "the node is not ready");
+        }
+    }
+}
+
+/// The request uses a framed stream, and so proves that those pass before all members depend on them.
+async fn request_raise(leader: u64, handle: &PeerHandle) -> Result<(), ClusterError> {
+    let task = Some(AdminTask::Raise(Level::FLOOR.0.into()));
+    let request = PeerRequest::AdminRequest(AdminRequest { task, left_ms: RAISE_TIMEOUT.as_millis() as u64 });
+    match handle.ask(request, RAISE_TIMEOUT + RETRY_DELAY).await {
+        Ok(PeerResponse::AdminReply(reply)) => admin_outcome(reply).map(drop),
+        Ok(_) => Err(ClusterError::Unknown("unexpected response from the leader".into())),
+        Err(CallError::Refused(Rejection::Level)) => Err(ClusterError::Refused(format!(
+            "member {leader}, the leader, does not support it: run version 0.6 there, and remove cluster.max_level"
+        ))),
+        Err(error) => Err(ClusterError::Unreachable(format!(
+            "member {leader}, the leader, must run version 0.6 and be reachable over plain TCP: {error}"
+        ))),
+    }
+}
