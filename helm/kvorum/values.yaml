@@ -31,7 +31,7 @@ image:
   registry: ""
   # Image repository
   repository: kvorum
-  # Image tag; empty: the chart's `appVersion`
+  # Image tag, of version 0.6 or later; empty: the chart's `appVersion`
   tag: ""
   # Image digest, such as `sha256:...`; overrides the tag
   # @schema {"pattern": "^(|sha256:[0-9a-f]{64})$"}
@@ -98,10 +98,10 @@ store:
   # Redeliver for all keys or for none, in place of the prefixes. null: keep the cluster's setting
   # @schema {"type": ["boolean", "null"]}
   redeliverPops: null
-  # false: reject `CLUSTER` as a standalone Redis does; needs feature level 8. null: keep the cluster's setting
+  # false: reject `CLUSTER` as a standalone Redis does. null: keep the cluster's setting
   # @schema {"type": ["boolean", "null"]}
   announceCluster: null
-  # Maximum value size, up to `100MiB` from feature level 8 on. Empty: keep the cluster's setting
+  # Maximum value size, up to `100MiB`. Empty: keep the cluster's setting
   # @schema {"type": ["string", "integer"]}
   maxValueBytes: ""
 
@@ -434,7 +434,7 @@ overrides: {}
 
 settingsJob:
   # Apply changes of `store.*`, except `evictionRules` and `redeliverPrefixes`, to the running cluster. The nodes do this
-  # themselves. Only an `image.tag` before 0.6 needs a job
+  # themselves, without a job
   enabled: true
   # Let an install on the volumes of an earlier release evict keys, or replace the policy `noeviction`. Otherwise the cluster
   # keeps its limits, and reports that

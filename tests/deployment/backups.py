@@ -9,7 +9,7 @@ import subprocess
 import sys
 
 from chart import ROOT, SOUND, render
-from chart_shards import OLD_IMAGE, against, dry_run, rejection, sharded
+from chart_shards import against, dry_run, rejection, sharded
 from undo import node_of
 
 URL, OTHER = "s3://bucket/prefix", "s3://bucket/other"
@@ -90,7 +90,6 @@ def check_jobs():
     assert jobs(against({}, **values)) == jobs(against({}, shards=2, restore=BACKUP, **values)) == set()
     assert jobs(against({}, shards=2, **values)) == {"login", "placement", "shards"}
     assert jobs(sharded(2, restore=BACKUP, **values)) == {"placement", "shards"}
-    assert jobs(sharded(2, image=OLD_IMAGE, restore=BACKUP, **values)) == {"placement", "shards", "settings"}
     assert "user passwd" not in dry_run({}, backup=BACKUP)["info"]["notes"]
     assert dry_run({}, shards=2, restore=BACKUP)["info"]["notes"].count("kvorum shard add") == 2
 

@@ -260,11 +260,11 @@ def check_clients():
 
 def check_repeated_apply():
     """A job is immutable, so other values need a job of another name. Equal values render equal objects."""
-    values = {**SOUND, "shards": 2, "image": {"tag": "0.5.0"}}
+    values = {**SOUND, "shards": 2}
     first = render(values)
     if render(values) != first:
         yield "two renderings differ"
-    for (kind, name), thing in render(values, "--set", "store.maxKeys=777").items():
+    for (kind, name), thing in render(values, "--set", "resharding.rate=1MiB").items():
         if kind == "Job" and first.get((kind, name), thing) != thing:
             yield f"the job {name} changes with the values"
 

@@ -12,8 +12,6 @@ import chart
 from chart import CHART, NAMESPACE, SOUND, HelmError, containers_of, helm, merged, pods_of, render, selects
 
 SETS = ["kvorum", "kvorum-shard-1", "kvorum-shard-2"]
-# The nodes of this image follow no files.
-OLD_IMAGE = {"tag": "0.5.0"}
 TLS = {"issuerRef": {"name": "ca"}, "peer": {"enabled": True}, "clients": {"enabled": True}}
 
 
@@ -82,8 +80,8 @@ def job(objects, prefix):
 
 
 def steps(thing):
-    """The command and the servers of each container of a job, in their order."""
-    for container in containers_of(thing["spec"]["template"]):
+    """The command and the servers of each container of a job or a pod, in their order."""
+    for container in containers_of(thing["spec"].get("template", thing)):
         url = next(variable["value"] for variable in container["env"] if variable["name"] == "KVORUM_URL")
         yield " ".join(container["args"]), url.split(",")
 
@@ -255,12 +253,11 @@ def test_raising_adds_and_rebalances():
     """Goal: shards are added in the order of their ids, and the keys move before a new limit applies."""
     assert [followed(sharded(3), name)["shards"] for name in SETS] == [3, 3, 3]
     assert "shards" not in followed(sharded(2, resharding={"rebalance": False}))
-    objects = sharded(3, image=OLD_IMAGE, resharding={"rate": "1MiB", "deadlineSeconds": 7200})
-    shards, settings = job(objects, "kvorum-shards"), job(objects, "kvorum-settings")
+    objects = sharded(3, resharding={"rate": "1MiB", "deadlineSeconds": 7200})
+    shards = job(objects, "kvorum-shards")
     assert commands(shards) == [add(1), add(2), "shard rebalance --rate=1048576"]
     assert "--ttl=7200s" in next(steps(shards))[0] and shards["spec"]["activeDeadlineSeconds"] == 7200
-    assert hooks_of(shards) == hooks_of(settings) == "post-install,post-upgrade,post-rollback"
-    assert weight(shards) < weight(settings)
+    assert hooks_of(shards) == "post-install,post-upgrade,post-rollback"
     assert commands(job(sharded(2, resharding={"rebalance": False}), "kvorum-shards")) == [add(1)]
 
 
@@ -306,12 +303,13 @@ def test_the_job_for_rules():
     assert key not in against({}, shards=2) and key not in against({}, placement=rules, replicaCount=0)
 
 
-def test_settings_reach_every_shard():
-    """Goal: each step goes to one shard, with a token that the login has saved for its servers."""
-    objects = sharded(3, image=OLD_IMAGE, service={"shards": 3})
-    (_, logins), *others = steps(job(objects, "kvorum-settings"))
+def test_the_settings_of_every_shard_are_checked():
+    """Goal: each step of `helm test` goes to one shard, with a token that the login has saved for its servers."""
+    objects = sharded(3, service={"shards": 3})
+    (_, logins), *others = steps(objects["Pod", "kvorum-test-settings"])
     assert [urls for _, urls in others] == [[f"http://{host(name, n)}:8080" for n in range(3)] for name in SETS]
-    assert logins == [url for _, urls in others for url in urls]
+    service = f"http://kvorum.{NAMESPACE}.svc.cluster.local:8080"
+    assert logins == [service, *(url for _, urls in others for url in urls)]
 
 
 def test_lowering_drains_first():

@@ -15,7 +15,7 @@ import yaml
 
 import api_server
 from chart import CHART, NAMESPACE, ROOT, SOUND, HelmError, containers_of, helm, pods_of, render
-from chart_shards import OLD_IMAGE, followed, followed_key
+from chart_shards import followed, followed_key
 
 RULES, REDELIVER = "KVORUM_EVICTION_RULES", "KVORUM_REDELIVER_POPS"
 PREFIXES = "KVORUM_REDELIVER_PREFIXES"
@@ -25,8 +25,7 @@ DEFAULTS = yaml.safe_load((CHART / "values.yaml").read_text())["store"]["evictio
 
 
 def release(*flags, **store):
-    """With an image that needs jobs. tenant.py checks the file that newer nodes follow."""
-    return render({**SOUND, "image": OLD_IMAGE, "shards": 2, "store": store}, *flags)
+    return render({**SOUND, "shards": 2, "store": store}, *flags)
 
 
 def variable(objects, name, nodes="kvorum"):
@@ -72,7 +71,7 @@ def check_classes():
 
 def check_no_policy():
     """Goal: by default, no file, job or test of any shard names a policy."""
-    for values in ({}, {"image": OLD_IMAGE}, {"store": {"eviction": None}}):
+    for values in ({}, {"store": {"eviction": None}}):
         for flags in ((), ("--is-upgrade",)):
             objects = render(SOUND | {"shards": 2} | values, *flags)
             assert not re.search(r"eviction ?=|EVICTION\b", json.dumps(list(objects.values()))), (values, flags)
@@ -94,21 +93,22 @@ def check_files_by_version():
 
 
 def check_redelivery():
-    """Goal: an upgrade applies the value once, and only if it is set."""
+    """Goal: the nodes of shard 0 follow the value, and `helm test` checks it, only if it is set."""
     for value, word in ((None, ""), (True, "yes"), (False, "no")):
         objects = release("--is-upgrade", redeliverPops=value)
         assert variable(objects, REDELIVER) == word
         assert variable(objects, REDELIVER, "kvorum-shard-1") == ""
-        found = [command for command in commands(objects) if "redeliver" in command]
-        assert found == ([f"command config set redeliver-pops {word}"] if word else [])
+        assert followed(objects).get("redeliver_pops") is value
+        found = {flag for command in commands(objects) for flag in command.split() if "redeliver" in flag}
+        assert found == ({f"--redeliver-pops={word}"} if word else set())
 
 
 def check_announcement():
-    """Goal: the value seeds shard 0, and an upgrade applies it only if it is set."""
+    """Goal: the value seeds shard 0, whose nodes follow it only if it is set."""
     for value, word in ((None, ""), (True, "yes"), (False, "no")):
         objects = release("--is-upgrade", announceCluster=value)
         assert [variable(objects, ANNOUNCE, nodes) for nodes in ("kvorum", "kvorum-shard-1")] == [word, ""]
-        assert (f"command config set announce-cluster {word or 'yes'}" in commands(objects)) == bool(word)
+        assert followed(objects).get("announce_cluster") is value
 
 
 def check_prefixes():
@@ -120,7 +120,7 @@ def check_prefixes():
 
 
 def check_running_nodes():
-    """Goal: the values restart no node, and give an older image no name that it rejects."""
+    """Goal: the values restart no node, and a policy has the name that chart 0.6.0 gives it."""
     for policy in ("lru", "lfu"):
         objects = release(eviction=f"allkeys-{policy}", evictionRules=["never database=0"], redeliverPops=True)
         assert objects["StatefulSet", "kvorum"] == release()["StatefulSet", "kvorum"]
@@ -130,29 +130,12 @@ def check_running_nodes():
     assert store_section(release(eviction="allkeys-random"))["eviction"] == "allkeys-random"
 
 
-def online(command, *flags, objects=(), **values):
-    """The output of a Helm command that asks a cluster with these objects."""
-    with api_server.namespace_with(NAMESPACE, objects) as kubeconfig, tempfile.NamedTemporaryFile("w") as file:
+def online(command, **values):
+    """The output of a Helm command that asks an empty cluster."""
+    with api_server.namespace_with(NAMESPACE, ()) as kubeconfig, tempfile.NamedTemporaryFile("w") as file:
         print(kubeconfig, file=file, flush=True)
-        flags += ("--dry-run=server", "--kubeconfig", file.name)
+        flags = ("--dry-run=server", "--kubeconfig", file.name)
         return helm(command, "kvorum", CHART, *flags, values=SOUND | values)
-
-
-def check_reinstall():
-    """Goal: with an older image, an install keeps the keys of each shard, and so does the attempt after its failure."""
-    failed = {"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": "kvorum-keep-keys-of-volumes"}}
-
-    def keeps(*flags, **values):
-        parts = filter(None, yaml.safe_load_all(online("template", *flags, image=OLD_IMAGE, **values)))
-        pods = pods_of({(part["kind"], part["metadata"]["name"]): part for part in parts})
-        variables = [variable for _, pod in pods for one in containers_of(pod) for variable in one.get("env", [])]
-        return [variable["value"] for variable in variables if variable["name"] == "KVORUM_KEEP_KEYS"]
-
-    assert keeps(shards=2) == ["true", "true"]
-    assert keeps(settingsJob={"allowEviction": True}) == ["false"]
-    assert keeps("--is-upgrade") == []
-    assert keeps("--is-upgrade", objects=[failed]) == ["true"]
-    assert "KVORUM_KEEP_KEYS" not in str(release())
 
 
 def check_size_warnings():
@@ -197,7 +180,7 @@ def check_compose():
 CHECKS = {
     "chart": [
         check_rules, check_redelivery, check_announcement, check_prefixes, check_running_nodes,
-        check_reinstall, check_size_warnings, check_classes, check_no_policy, check_files_by_version,
+        check_size_warnings, check_classes, check_no_policy, check_files_by_version,
     ],
     "compose": [check_compose, check_policy],
 }

@@ -11,7 +11,7 @@ import yaml
 
 import chart
 from chart import CHART, NAMESPACE, ROOT, SOUND, containers_of, helm, merged, pods_of, render
-from chart_shards import OLD_IMAGE, against, claims, dry_run, followed, sharded
+from chart_shards import against, claims, dry_run, followed, rejection, sharded
 from undo import node_of
 
 
@@ -20,13 +20,24 @@ def jobs(objects):
 
 
 def test_a_default_release_runs_no_job():
-    """Goal: neither with nor without a cluster. Only an image that follows no files keeps its jobs."""
+    """Goal: neither with nor without a cluster. The overrides that chart 0.6.0 has accepted stay valid."""
     upgrade = render(SOUND, "--is-upgrade")
     assert jobs(against({})) == jobs(render(SOUND)) == jobs(upgrade) == []
-    assert jobs(against({}, image=OLD_IMAGE)) == ["kvorum-keep-keys-of-volumes", "kvorum-settings"]
-    for tag, count in (("v0.4", 1), ("0.5.1-rc", 1), ("0.6.0", 0), ("0.50.0", 0), ("latest", 0)):
-        assert len(jobs(sharded(1, image={"tag": tag}))) == count, tag
     assert render(SOUND | {"overrides": {"settingsJob": {}, "keepKeysJob": {}, "loginCheckJob": {}}}) == render(SOUND)
+
+
+def test_only_a_version_before_0_6_is_rejected() -> None:
+    """Goal: the chart fails on a tag that names such a version, also beside a digest. Any other image installs."""
+    digest = "sha256:" + "05" * 32
+    for tag in ("0.1.0", "v0.4", "0.5", "0.5.1-rc", "0.5-debug", f"0.5.0@{digest}"):
+        assert f"image.tag is {tag}, but this chart needs Kvorum 0.6" in rejection({}, image={"tag": tag})
+    assert "needs Kvorum 0.6" in rejection({}, image={"tag": "0.5.0", "digest": digest})
+    versions = ("0.6.0", "v0.6", "0.7.0", "0.10.0", "0.50.0", "1.0.5", "10.5.0")
+    others = ("latest", "test", "05a1c3e", "2026-05-01", "2026.05.01", "0.0.0-dev")
+    for tag in (*versions, *others):
+        objects = sharded(1, image={"tag": tag})
+        assert node_of(objects)["image"].endswith(f":{tag}") and jobs(objects) == [], tag
+    assert node_of(sharded(1, image={"digest": digest}))["image"].endswith(f"@{digest}")
 
 
 def test_the_file_that_the_nodes_follow():
@@ -50,7 +61,7 @@ def test_all_pods_get_the_rules_of_a_namespace():
     values = {"resources": {"limits": {"cpu": 2}}, "annotations": {"mesh": "off"}, "affinity": affinity}
     own = {"restore": {"enabled": True, "file": "latest", "volume": {"emptyDir": {}}}, "backup": {"enabled": True}}
     everything = {"shards": 2, "placement": [{"mode": "split"}], "readReplicas": {"enabled": True}}
-    for further in (own, everything, {"image": OLD_IMAGE}):
+    for further in (own, everything):
         objects = against({}, allPods=values, podLabels={"team": "a"}, nodeSelector={"pool": "b"}, **further)
         undo = json.loads(objects["ConfigMap", "kvorum-undo"]["data"]["0"])
         for name, pod in [*pods_of(objects), ("undo", undo)]:

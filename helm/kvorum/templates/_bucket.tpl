@@ -1,6 +1,5 @@
 {{/*
 Backups that the nodes upload to `backup.url`, and the restore from a URL. With --reuse-values an older release lacks these values.
-The settings are variables, because an older image would reject them in the file.
 */}}
 
 {{/* The URL from which a new cluster restores, if any. */}}
@@ -51,7 +50,7 @@ restore-shard: {{ .Shard | default 0 | quote }}
 {{- end -}}
 
 {{/*
-Not empty if this install may restore a backup, whose limits and placement rules the jobs must keep. Without cluster access
+Not empty if this install may restore a backup, whose placement rules the jobs must keep. Without cluster access
 every render counts as an install, so there a URL must not turn the jobs off.
 */}}
 {{- define "kvorum.mayRestore" -}}

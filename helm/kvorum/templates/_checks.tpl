@@ -13,6 +13,10 @@
 
 {{- define "kvorum.checks" -}}
 {{- $values := .Values -}}
+{{- /* The nodes of such an image would ignore the values `store.*`. Beside a digest, the tag still names the version. */ -}}
+{{- if regexMatch "^v?0\\.[1-5]($|[^0-9])" (toString $values.image.tag) -}}
+{{- fail (printf "image.tag is %v, but this chart needs Kvorum 0.6 or later: set a newer tag, or use the chart of that version. Read UPGRADING.md before you upgrade its nodes" $values.image.tag) -}}
+{{- end -}}
 {{- $replicas := int $values.replicaCount -}}
 {{- if or (lt $replicas 0) (gt $replicas 31) (and (gt $replicas 0) (eq (mod $replicas 2) 0)) -}}
 {{- fail (printf "replicaCount is %d: set an odd number up to 31, or 0. An even number tolerates no more failures than one node fewer" $replicas) -}}
@@ -146,7 +150,10 @@ WARNING: persistence.size is {{ .Values.persistence.size }}, but a full node tak
 {{- end }}
 {{- end -}}
 
-{{/* Refuses an override without a matching object, because it would have no effect. */}}
+{{/*
+Refuses an override without a matching object, because it would have no effect. `keepKeysJob` and `settingsJob` have none either,
+but the values of a release of chart 0.6.0 may name them.
+*/}}
 {{- define "kvorum.checkOverrides" -}}
 {{- $names := list "account" "adminSecret" "alerts" "autoscaler" "backendTLSPolicy" "backup" "backupClaim" "bindingSecret" "clientCertificate" "clusterSecret" "configMap" "credentialsSecret" "drainJob" "headlessService" "httpRoute" "ingress" "keepKeysJob" "leaderService" "loginCheckJob" "monitor" "networkPolicy" "peerCertificate" "placementJob" "podDisruptionBudget" "readReplicas" "readService" "restore" "restoreClaim" "role" "roleBinding" "rollbackGuard" "service" "settingsJob" "settingsTest" "shardCheckJob" "shardCount" "shardMarker" "shardsJob" "shardsNetworkPolicy" "statefulSet" "test" "undo" "userSecret" "users" -}}
 {{- range $name, $_ := .Values.overrides -}}

@@ -42,7 +42,6 @@ data:
 http:
   allowed_hosts: {{ include "kvorum.allowedHosts" . | quote }}
   listen: {{ include "kvorum.listen" (dict "root" . "port" 8080) | quote }}
-  {{- /* Only when set: an older image rejects settings that it does not know. */}}
   {{- with .Values.http.basePath }}
   base_path: {{ quote . }}
   {{- end }}
@@ -102,7 +101,10 @@ a rollback brings that line back. So it must never read a file without a policy.
 {{ include "kvorum.hasEvictingImage" . | empty | ternary "store.toml" "settings.toml" }}
 {{- end -}}
 
-{{/* The policy, if there is one, under the name that an older image accepts too. An image of 0.6 keeps the default of its chart. */}}
+{{/*
+The policy, if there is one. It has the name that chart 0.6.0 writes, so that an upgrade is no change of the file's policy. An image
+of 0.6 keeps the default of its chart.
+*/}}
 {{- define "kvorum.policy" -}}
 {{- .Values.store.eviction | default (include "kvorum.hasEvictingImage" . | empty | ternary "" "lru") | replace "allkeys-l" "l" -}}
 {{- end -}}

@@ -66,11 +66,6 @@ app.kubernetes.io/component: {{ . }}
 {{ include "kvorum.selector" (list . "") | replace ": " "=" | replace "\n" "," }}
 {{- end -}}
 
-{{/* Not empty if the tag names a version whose nodes follow no files. */}}
-{{- define "kvorum.hasOldImage" -}}
-{{- if regexMatch "^v?0\\.[1-5]($|[^0-9])" (toString .Values.image.tag) }}true{{ end -}}
-{{- end -}}
-
 {{/* Not empty if the tag names 0.6, which evicts by default. */}}
 {{- define "kvorum.hasEvictingImage" -}}
 {{- if regexMatch "^v?0\\.6($|[^0-9])" (toString .Values.image.tag) }}true{{ end -}}

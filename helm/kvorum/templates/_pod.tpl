@@ -62,7 +62,7 @@ A node waits for most of this time while its stop would cost the quorum. A sidec
 for as long.
 */}}
 {{- define "kvorum.gracePeriod" -}}
-{{- .Values.terminationGracePeriodSeconds | default (or .Values.extraContainers (include "kvorum.hasOldImage" .) | empty | ternary 86400 60) | int -}}
+{{- .Values.terminationGracePeriodSeconds | default (empty .Values.extraContainers | ternary 86400 60) | int -}}
 {{- end -}}
 
 {{/* A StatefulSet of nodes. Takes the root, and the `pool`, the `replicas` and the `resources` of the set. */}}
@@ -123,7 +123,6 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - {name: KVORUM_CONFIG, value: /etc/kvorum/kvorum.toml}
             - {name: KVORUM_PEER__ADVERTISE, value: "$(POD_NAME).{{ include "kvorum.peerDomain" $root }}:7000"}
-            {{- /* An older image ignores the following variables, but would reject their settings in the file. */}}
             - {name: KVORUM_SETTINGS_FILE, value: /etc/kvorum/{{ include "kvorum.settingsKey" $root }}}
             - {name: KVORUM_FOLLOW_ADMIN_PASSWORD, value: "{{ $hasAdmin | empty | not }}"}
             - {name: KVORUM_QUORUM_WAIT_S, value: "{{ sub $grace $stopSeconds | max 0 }}"}

@@ -14,13 +14,12 @@ retries outlast an election, and the two minutes in which the nodes follow a cha
 */}}
 {{- define "kvorum.loginCheckJob" }}
 {{- $restores := or .Values.restore.enabled (include "kvorum.restoreUrl" .) }}
-{{- $isOld := include "kvorum.hasOldImage" . }}
-{{- $needsJobs := or (and $isOld .Values.settingsJob.enabled) .Values.placement (ne (include "kvorum.shards" .) "1") }}
+{{- $needsJobs := or .Values.placement (ne (include "kvorum.shards" .) "1") }}
 {{- $hasJobs := and $needsJobs (include "kvorum.isRunning" .) (not (include "kvorum.skipsResharding" .)) }}
 {{- if and (or $restores .Release.IsUpgrade) $hasJobs (include "kvorum.logsIn" .) (include "kvorum.hasCluster" .) }}
 {{- /* The Service is unreachable until a node is ready, which is no rejection. */}}
 {{- include "kvorum.hookJob" (dict "root" . "name" "login-or-user-passwd" "component" "settings" "weight" -4
-  "backoffLimit" (empty $isOld | ternary 4 2) "deadline" (include "kvorum.reshardingDeadline" .) "restartPolicy" "Never"
+  "backoffLimit" 4 "deadline" (include "kvorum.reshardingDeadline" .) "restartPolicy" "Never"
   "description" (print "If the password is wrong, run: " (include "kvorum.passwordCommand" .))
   "rules" (list (dict "action" "Ignore" "onExitCodes" (dict "operator" "In" "values" (list 4 6))))
   "steps" list "url" (include "kvorum.url" .) "rights" (list "--role=reader") "ttl" "1m") }}

@@ -49,7 +49,7 @@ in order makes each id equal to the number in the shard's name. Adding a shard t
 {{/*
 The job that adds shards repeats every failure, but a rejection is final: a feature level that is too low, for example. So an
 upgrade that raises `shards` first asks whether the highest one can be added, and so does each upgrade after a rejection. This is
-a job of its own because Helm prints no logs of init containers. The wait is a variable because an older image rejects the flag.
+a job of its own because Helm prints no logs of init containers.
 */}}
 {{- define "kvorum.shardCheckJob" }}
 {{- $shards := include "kvorum.shards" . | int }}
@@ -70,8 +70,7 @@ a job of its own because Helm prints no logs of init containers. The wait is a v
 {{- end }}
 
 {{/*
-Adds and rebalances. It runs before the settings job, because a smaller limit would evict keys that are about to move. Restored
-shards are left to the operator: nobody can log in before shard 0 is readmitted.
+Adds and rebalances. Restored shards are left to the operator: nobody can log in before shard 0 is readmitted.
 */}}
 {{- define "kvorum.shardsJob" }}
 {{- $shards := include "kvorum.shards" . | int }}

@@ -52,8 +52,8 @@ sh -ec 's={shard}; kubectl -n {{ .Release.Namespace }} exec -it {{ $full }}${s:+
 {{- end }}
 
 {{/*
-The window of a node, in spellings that an older image ignores. Variables override the file, so a user's own setting must leave
-them out. With --reuse-values an older release lacks all values of `undo`.
+The window of a node. Variables override the file, so a user's own setting must leave them out. With --reuse-values an older
+release lacks all values of `undo`.
 */}}
 {{- define "kvorum.undoWindow" -}}
 {{- $own := .Values.config.snapshot | default dict | keys -}}

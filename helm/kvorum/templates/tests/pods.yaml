@@ -10,9 +10,25 @@
 {{- merge (dict "apiVersion" "v1" "kind" "Pod" "metadata" $metadata) $pod | toYaml }}
 {{- end }}
 
+{{/* One step `cluster settings` for each shard, as JSON. Takes the root and further fields of the steps, such as `args`. */}}
+{{- define "kvorum.limitSteps" -}}
+{{- $root := first . }}
+{{- $more := last . }}
+{{- $args := list "cluster" "settings" }}
+{{- range $name, $value := include "kvorum.limits" $root | fromYaml }}
+{{- $args = append $args (printf "--%s=%s" (kebabcase $name) (kindIs "string" $value | ternary $value (int64 $value) | toString)) }}
+{{- end }}
+{{- $steps := list }}
+{{- range $id := include "kvorum.shards" $root | int | until }}
+{{- $step := dict "name" (eq $id 0 | ternary "settings" (print "settings-" $id)) "args" (concat $args ($more.args | default list)) }}
+{{- $steps = append $steps (merge $step $more (dict "url" (include "kvorum.inShard" (list $root $id "kvorum.shardUrl")))) }}
+{{- end }}
+{{- toJson $steps }}
+{{- end }}
+
 {{/* The cluster has the password and the values `store.*`. The retries outlast the two minutes in which the nodes follow a change. */}}
 {{- define "kvorum.settingsTest" }}
-{{- if and (not (include "kvorum.hasOldImage" .)) (or (include "kvorum.followsSettings" .) (include "kvorum.logsIn" .)) }}
+{{- if or (include "kvorum.followsSettings" .) (include "kvorum.logsIn" .) }}
 {{- $args := list "--check" }}
 {{- with include "kvorum.yesOrNo" .Values.store.redeliverPops }}{{ $args = append $args (print "--redeliver-pops=" .) }}{{ end }}
 {{- $steps := include "kvorum.limitSteps" (list . (dict "args" $args "token" "test")) | fromJsonArray }}
