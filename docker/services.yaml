@@ -62,8 +62,7 @@ services:
       # A store of several gigabytes takes minutes to load.
       start_period: 10m
       test: [CMD, /usr/local/bin/kvorum, healthcheck, --url, "http://127.0.0.1:9100"]
-    # An older image ignores the spellings without `__`, so a rollback works. Variables override the flags of Redis, so
-    # limits and policies do not belong here.
+    # Variables override the flags of Redis, so limits and policies do not belong here.
     environment: &base-environment
       # With `shared`, Sentinel clients get the leader and its replicas.
       KVORUM_SENTINEL_MASTER: ${KVORUM_SENTINEL_MASTER:-}

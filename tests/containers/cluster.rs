@@ -120,14 +120,7 @@ impl Cluster {
 
     /// As [`Cluster::up`], with other files on top of compose.yaml.
     pub(crate) fn with(image: &str, name: &str, overrides: &[&'static str]) -> Cluster {
-        let mut cluster = Cluster::without_token(image, name, overrides);
-        cluster.create_token();
-        cluster
-    }
-
-    /// As [`Cluster::with`], for a cluster that has no users.
-    pub(crate) fn without_token(image: &str, name: &str, overrides: &[&'static str]) -> Cluster {
-        let cluster = Cluster {
+        let mut cluster = Cluster {
             image: image.to_owned(),
             project: format!("kvorum-{name}-{}", std::process::id()),
             token: String::new(),
@@ -138,12 +131,9 @@ impl Cluster {
             proxy_redis_port: free_port(),
         };
         cluster.compose(&["up", "-d", "--wait", "--wait-timeout", "120"]).expect("the cluster starts");
-        cluster
-    }
-
-    pub(crate) fn create_token(&mut self) {
         let create = ["token", "create", "tests", "--user", "admin", "--data-dir", "/data"];
-        self.token = self.inside(NODES[0], &create).expect("a node needs no login in its container");
+        cluster.token = cluster.inside(NODES[0], &create).expect("a node needs no login in its container");
+        cluster
     }
 
     /// A program whose `docker compose` addresses this cluster, without anything that runs beside the nodes.

@@ -69,30 +69,3 @@ fn the_runbooks_work() {
     cluster.shell(&maintenance).expect("the log is verified");
     cluster.settled(NODES[0], &NODES);
 }
-
-/// Goal: a cluster from before accounts serves its clients throughout the upgrade, and the admin can log in afterwards. The
-/// ordinary upgrade stops at its first node.
-#[test]
-#[ignore = "needs Docker: tests/containers/run"]
-fn the_upgrade_to_accounts_locks_nobody_out() {
-    let older = ["docker/anonymous.yaml", "tests/containers/level-2.yaml"];
-    let mut cluster = Cluster::without_token(&image(), "level", &older);
-    let others = |cluster: &Cluster| [NODES[1], NODES[2]].map(|node| cluster.inspect(node)["Id"].clone());
-    let before = others(&cluster);
-    let upgrade = block(UPGRADE, "compose build");
-    cluster.shell(&upgrade).expect_err("the first node stays unready");
-    assert_eq!(others(&cluster), before);
-    cluster.put(NODES[1], "k", "v");
-
-    let written = cluster.loaded(|| {
-        let anonymous = "export COMPOSE_FILE=compose.yaml:docker/anonymous.yaml\n";
-        cluster.shell(&(anonymous.to_owned() + &upgrade)).expect("the nodes are replaced");
-    });
-    assert_eq!(written.failed, Vec::<String>::new());
-    let raise = block(UPGRADE, "kvorum-1 kvorum cluster level raise");
-    cluster.shell(raise.lines().next().expect("the line of shard 0")).expect("the admin is created");
-    cluster.shell(&upgrade).expect("accounts are turned on");
-    cluster.assert_needs_the_admin_password();
-    cluster.create_token();
-    cluster.assert_keeps(NODES[2], &written);
-}

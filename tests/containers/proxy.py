@@ -1,4 +1,4 @@
-"""The proxy's two addresses serve clients through kills, freezes, stops, a rollback and TLS.
+"""The proxy's two addresses serve clients through kills, freezes, stops, a rejected PROXY header and TLS.
 
 `tests/containers/run proxy` runs it with the image in KVORUM_IMAGE.
 """
@@ -36,7 +36,6 @@ from project import (
 NODES = {"kvorum-1", "kvorum-2", "kvorum-3"}
 # Longer than every timeout in haproxy.cfg that is not measured in days, and than the nodes' own idle timeout.
 SILENCE_S = 65
-RELEASED = "compose.yaml:tests/containers/released.yaml"
 
 
 def connect(token, port=REDIS_PORT, **options):
@@ -211,9 +210,9 @@ def check_throttling(token):
     assert shell(f'docker compose run --rm -T quorum bash -c "{script}"').split() == ["+OK", "+OK"]
 
 
-def check_rollback(token):
-    """Goal: both addresses serve during and after a rollback to nodes without the PROXY protocol."""
-    ENVIRONMENT["COMPOSE_FILE"] = RELEASED
+def check_rejected_header(token):
+    """Goal: both addresses serve while the nodes begin to reject the PROXY header, and while they accept it again."""
+    ENVIRONMENT["COMPOSE_FILE"] = "compose.yaml:tests/containers/no-proxy-header.yaml"
     upgrade(token)
     assert node_of(connect(token)) is None
     shell(f"docker kill {containers()[leader()]}")
@@ -222,7 +221,6 @@ def check_rollback(token):
     del ENVIRONMENT["COMPOSE_FILE"]
     upgrade(token)
     connect_to_each(token)
-    shell(manual("cluster level raise", "upgrade").splitlines()[0])
 
 
 def check_five_nodes(token):
@@ -276,7 +274,7 @@ def check_tls(token):
 
 
 CHECKS = [
-    check_rollback,
+    check_rejected_header,
     check_silent_clients,
     check_kill,
     check_freeze,
@@ -290,12 +288,8 @@ CHECKS = [
 ]
 
 if __name__ == "__main__":
-    # A rollback needs a cluster that has started at the feature level of the release.
-    ENVIRONMENT["COMPOSE_FILE"] = RELEASED
     with running() as token:
         assert "nodes/" not in shell("docker compose logs proxy"), "a healthy start is quiet"
-        del ENVIRONMENT["COMPOSE_FILE"]
-        upgrade(token)
         for check in CHECKS:
             check(token)
             print(f"{check.__name__}: ok", flush=True)

@@ -267,8 +267,7 @@ class Load:
         with tempfile.TemporaryDirectory() as directory:
             packages = pack(f"{directory}/packages.zip", "redis", "async-timeout")
             release.kubectl("create", "configmap", "load", f"--from-file={HERE / 'load.py'}", f"--from-file={packages}")
-        is_old = json.dumps(0 < release.values["config"].get("cluster", {}).get("max_level", 0) < 5)
-        text = (HERE / "load.yaml").read_text().replace("MACHINE", machine).replace("HOST", release.name).replace("IS_OLD", is_old)
+        text = (HERE / "load.yaml").read_text().replace("MACHINE", machine).replace("HOST", release.name)
         has_accounts = release.values.get("auth", {}).get("enabled", True)
         token = release.run(0, "token", "create", "load", "--user", "admin", "--role", "editor") if has_accounts else ""
         release.kubectl("apply", "-f", "-", text=text.replace("SECRET", token))

@@ -10,8 +10,7 @@ server at HOST over HTTP and with redis-py, keeps its connections, and answers o
     /reconnect  makes all clients connect anew
 
 A write is sent once more only if its own node has gone: the connection is lost, or the node replies that it is stopping. Any
-other error and any timeout is a failure. Below feature level 5, a change of the leader can leave an outcome unknown: with
-UNKNOWN_OUTCOMES=true, such a write is sent once more too.
+other error and any timeout is a failure.
 """
 
 import http.client
@@ -34,7 +33,6 @@ TIMEOUT_S = 8
 MOST_FAULTS = 40
 TOKEN = os.environ.get("KVORUM_TOKEN") or None
 HEADERS = {"Authorization": f"Bearer {TOKEN}"} if TOKEN else {}
-UNKNOWN_OUTCOMES = os.environ.get("UNKNOWN_OUTCOMES") == "true"
 
 
 class Fault(Exception):
@@ -97,7 +95,7 @@ class HttpClient:
         if response.status == 404 and method == "GET":
             return ""
         if response.status not in (200, 201):
-            raise Fault(f"HTTP {response.status} {text[:300]}", UNKNOWN_OUTCOMES and json.loads(text).get("applied") == "unknown")
+            raise Fault(f"HTTP {response.status} {text[:300]}", False)
         return text
 
     def set(self, key, number):
@@ -126,8 +124,7 @@ class RedisClient:
         except redis.RedisError as error:
             # A wrong password is a ConnectionError too.
             is_gone = type(error) in (redis.ConnectionError, redis.BusyLoadingError)
-            is_unknown = UNKNOWN_OUTCOMES and str(error).startswith("UNKNOWN")
-            raise Fault(f"Redis {type(error).__name__} at {self.node}: {error}", is_gone or is_unknown) from None
+            raise Fault(f"Redis {type(error).__name__} at {self.node}: {error}", is_gone) from None
 
 
 def write(client, lock, writer, acknowledged, figures):

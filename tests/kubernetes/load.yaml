@@ -20,7 +20,6 @@ spec:
       env:
         - {name: KVORUM_TOKEN, value: "SECRET"}
         - {name: PYTHONPATH, value: /load/packages.zip}
-        - {name: UNKNOWN_OUTCOMES, value: "IS_OLD"}
       readinessProbe: {httpGet: {path: /figures, port: 8000}, periodSeconds: 1, timeoutSeconds: 5}
       # Without a request, a busy machine gives it next to no processor time.
       resources: {requests: {cpu: 250m}}

@@ -16,6 +16,13 @@ LOAD_KEYS = KEYS * WRITERS
 KEPT = {f"kept:{n}": f"value {n}" for n in range(20)}
 RAISE = "--reuse-values --set shards=2"
 SECOND = [f"kvorum-shard-1-{n}" for n in range(3)]
+POD_ID = {"path": "uid", "fieldRef": {"fieldPath": "metadata.uid"}}
+# Each node takes the id of its pod as the cluster secret, so shard 0 rejects any other shard.
+OWN_SECRETS = {
+    "extraVolumes": [{"name": "pod", "downwardAPI": {"items": [POD_ID]}}],
+    "extraVolumeMounts": [{"name": "pod", "mountPath": "/pod"}],
+    "extraEnv": [{"name": "KVORUM_CLUSTER__SECRET_FILE", "value": "/pod/uid"}],
+}
 
 
 @pytest.fixture(scope="module")
@@ -75,9 +82,9 @@ def delete_release(manual):
 
 def test_a_rejected_shard(manual, release):
     """Goal: Helm prints the node's message after one attempt, also if it does not wait for the new pods."""
-    release.install(replicaCount=1, config={"cluster": {"max_level": 3}})
+    release.install(replicaCount=1, **OWN_SECRETS)
     for command in (re.sub(" --wait.*", "", manual.block(RAISE)), manual.block(RAISE)):
-        with pytest.raises(RuntimeError, match="a second shard needs feature level 4"):
+        with pytest.raises(RuntimeError, match="has another cluster secret"):
             manual.shell(command)
         assert release.kubectl("get", "job/kvorum-shard-check", "-o", "jsonpath={.status.failed}") == "1"
     manual.run("poddisruptionbudget")

@@ -7,14 +7,11 @@ from cluster import eventually, kubectl
 # The image of the tests under a second name, as if it were another version.
 SECOND = {"tag": "second"}
 
-# A program that knows only the first level, as an older version would.
-OLDER = {"cluster": {"max_level": 1}}
-
 
 @pytest.mark.short
 def test_install(release):
-    # Accounts need feature level 3.
-    release.install(config=OLDER, auth={"enabled": False})
+    # The last test turns accounts on.
+    release.install(auth={"enabled": False})
     release.await_whole(3)
 
 
@@ -22,7 +19,7 @@ def test_install(release):
 def test_an_upgrade_node_by_node(release, step):
     """Goal: the nodes are replaced one after the other, and clients notice nothing."""
     with step("upgrade"):
-        release.upgrade(image=SECOND, config={"cluster": {"max_level": 0}})
+        release.upgrade(image=SECOND)
         release.await_whole(3)
     images = {pod["spec"]["containers"][0]["image"] for pod in release.pods().values()}
     assert images == {"kvorum:second"}
@@ -30,38 +27,17 @@ def test_an_upgrade_node_by_node(release, step):
 
 @pytest.mark.short
 def test_a_rollback(release, step):
-    """Goal: until somebody raises the level there is a way back."""
+    """Goal: the first image comes back, and clients notice nothing."""
     with step("roll back"):
         release.rollback()
         release.await_whole(3)
 
 
-def test_no_way_back_after_the_level_was_raised(release, step):
-    """Goal: an older program refuses the data with a clear text. One node meets it, the others go on, and the next upgrade
-    mends it."""
-    release.upgrade()
-    release.await_whole(3)
-    release.run(0, "cluster", "level", "raise")
-    with step("roll back too late"):
-        release.upgrade(wait=False, config=OLDER)
-        last = release.pod(2)
-
-        def refusal():
-            state = release.container_status(2)
-            ended = [state[which].get("terminated") for which in ("state", "lastState") if which in state]
-            return any(end and end["exitCode"] == 77 for end in ended)
-
-        eventually("the last node refuses", refusal)
-        assert "newer version" in release.kubectl("logs", "--previous", last, check=False) + release.kubectl("logs", last)
-        assert dict(release.members())[release.pod(1)]["state"] == "ok"
-        release.upgrade(config={"cluster": {"max_level": 0}})
-        # Kubernetes replaces no pod of a set that waits for one: the runbook says to delete it.
-        release.kubectl("delete", "pod", last, check=False)
-        release.await_whole(3)
-
-
 def test_settings_reach_a_running_cluster(release, step):
     """Goal: a changed limit reaches the running cluster, and restarts nobody."""
+    # The values still name the second image, which the rollback has replaced.
+    release.upgrade()
+    release.await_whole(3)
     before = release.uids()
     with step("change the limits"):
         release.upgrade(store={"maxBytes": "256MiB", "eviction": "lru"})
@@ -122,7 +98,7 @@ def test_a_rollback_after_a_new_secret(release, load, step):
 
 
 def test_accounts_are_turned_on(release):
-    """Goal: once the feature level is raised, an upgrade creates the admin, with whose password the jobs log in."""
+    """Goal: an upgrade creates the admin, with whose password the jobs log in."""
     release.upgrade(auth={"enabled": True})
     release.test()
     with pytest.raises(RuntimeError, match="unauthenticated"):
