@@ -273,8 +273,14 @@ fn a_hung_follower_is_not_ready_once_it_falls_behind() {
             cluster.slow_down(&FAST);
         });
         let hung = &cluster.hosts[(leader + 1) % 3];
-        hung.set_sync_ms(12_000);
-        cluster.under_load(Some(hung.number), sleep(5 * SECOND)).await;
+        hung.set_sync_ms(24_000);
+        // It applies entries from memory, and so serves reads, until the leader stops sending them.
+        let falls_behind = eventually("it lacks an entry for long", async || {
+            let committed = cluster.node(leader).status().commit_index;
+            sleep(4 * SECOND).await;
+            cluster.node(hung.number).status().applied_index < committed
+        });
+        cluster.under_load(Some(hung.number), falls_behind).await;
         let lag =
             cluster.node(leader).status().commit_index - cluster.node(hung.number).status().applied_index;
         assert!((1..1_000).contains(&lag), "a lag of {lag} entries proves nothing");

@@ -60,7 +60,7 @@ pub(crate) struct Set {
     #[command(flatten)]
     pub(crate) ttl: TimeToLive,
     /// Keep the key's current TTL
-    #[arg(long, conflicts_with_all = ["time"])]
+    #[arg(long, conflicts_with = "time")]
     pub(crate) keep_ttl: bool,
     /// Set only if the key has this version
     #[arg(long, value_name = "VERSION", conflicts_with = "if_absent")]

@@ -8,6 +8,7 @@ use super::dumps::{KINDS, has, wait_for_saves};
 use super::server::Server;
 use crate::harness::link::Link;
 use crate::harness::redis::Redis;
+use crate::harness::replies::words;
 use crate::harness::require::{require, skip};
 use crate::harness::series::series;
 use crate::harness::{Node, eventually};
@@ -88,8 +89,9 @@ fn a_mark_can_be_killed_at_any_step() {
     for found in series(FOUND) {
         for step in 1.. {
             let mut server = started(&real, found);
+            let mut client = server.connect();
             let write = |server: &mut Server| {
-                server.connect().check(&[("SET k new", "OK")]);
+                client.send(&[words("SET k new")]);
                 eventually("the mark or the kill", || {
                     (server.has_ended() || server.log().contains(MARKED)).then_some(())
                 });
@@ -98,7 +100,13 @@ fn a_mark_can_be_killed_at_any_step() {
                 return skip("strace may not attach to a process");
             }
             let is_done = server.log().contains(MARKED);
-            server.start(&FLAGS).check(&[("GET k", "new")]);
+            // The mark begins beside the reply, so the kill may come first.
+            let is_acknowledged = client.rest() == b"+OK\r\n";
+            let mut client = server.start(&FLAGS);
+            if !is_acknowledged {
+                client.check(&[("SET k new", "OK")]);
+            }
+            client.check(&[("GET k", "new")]);
             assert!(!server.log().contains("not loaded"), "{found:?} at {step}: {}", server.log());
             if is_done {
                 assert!(step > 3, "{found:?}: no step was killed");
