@@ -8,7 +8,6 @@ use super::dumps::{KINDS, has, wait_for_saves};
 use super::server::Server;
 use crate::harness::link::Link;
 use crate::harness::redis::Redis;
-use crate::harness::replies::words;
 use crate::harness::require::{require, skip};
 use crate::harness::series::series;
 use crate::harness::{Node, eventually};
@@ -91,7 +90,7 @@ fn a_mark_can_be_killed_at_any_step() {
             let mut server = started(&real, found);
             let mut client = server.connect();
             let write = |server: &mut Server| {
-                client.send(&[words("SET k new")]);
+                client.send(&[["SET", "k", "new"].map(Vec::from).to_vec()]);
                 eventually("the mark or the kill", || {
                     (server.has_ended() || server.log().contains(MARKED)).then_some(())
                 });
