@@ -174,6 +174,7 @@ fn raft_stats(status: &Status) -> stats::RaftStats {
         purged_index: status.purged_index,
         level: status.level.0.into(),
         clock_offset_ms: status.clock_offset_ms,
+        voters_clock_offset_ms: status.voters_clock_offset_ms,
         ready: status.ready,
     }
 }

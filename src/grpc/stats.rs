@@ -131,4 +131,6 @@ pub struct RaftStats {
     pub clock_offset_ms: i64,
     #[prost(bool, tag = "10")]
     pub ready: bool,
+    #[prost(sint64, optional, tag = "11")]
+    pub voters_clock_offset_ms: ::core::option::Option<i64>,
 }
