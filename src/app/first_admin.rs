@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crate::auth::{Hidden, Password};
 use crate::boxed::spawn_blocking;
-use crate::config::{Config, Extras};
+use crate::config::Config;
 use crate::disk::Real;
 use crate::model::UserName;
 use crate::service::Kv;
@@ -26,10 +26,10 @@ pub(super) struct FirstAdmin {
 }
 
 impl FirstAdmin {
-    pub(super) fn configured(config: &Config, extras: &Extras) -> Option<FirstAdmin> {
-        let file = config.first_admin.as_ref().map(|admin| admin.password_file.clone());
+    pub(super) fn configured(config: &Config) -> Option<FirstAdmin> {
+        let file = config.admin_password_file.clone();
         (file.is_some() || !variable().is_empty())
-            .then(|| FirstAdmin { name: extras.admin_name.clone(), file })
+            .then(|| FirstAdmin { name: config.admin_name.clone(), file })
     }
 
     pub(super) fn source(&self) -> &'static str {

@@ -37,13 +37,13 @@ pub(super) struct Listening {
 
 /// Binds the listeners; they answer from now on.
 pub(super) async fn listen(setup: &Setup, gate: &Arc<Gate>, tasks: &Tasks) -> Result<Listening, Error> {
-    let Setup { config, extras, .. } = setup;
+    let config = &setup.config;
     // The probes of a proxy have its header, and must succeed until the last request has ended.
-    tasks.spawn_last("proxies", extras.proxies.clone().resolve(tasks.ended()));
+    tasks.spawn_last("proxies", config.proxies.clone().resolve(tasks.ended()));
     setup.redis.iter().for_each(|redis| gate.set_client_options(redis.values.client_options()));
     let has_http = setup.redis.as_ref().is_none_or(|redis| redis.has_http);
     let server = if has_http { Some(bind_http(config, gate, tasks).await?) } else { None };
-    listen_to_probes(config, extras.proxies.clone(), gate, tasks).await?;
+    listen_to_probes(config, config.proxies.clone(), gate, tasks).await?;
     let started = CancellationToken::new();
     // The pages offer commands for Redis clients only if this node has the port.
     let (redis, cluster_port) = listen_to_redis_clients(setup, started.clone(), gate, tasks)?;
@@ -57,8 +57,8 @@ pub(super) async fn listen(setup: &Setup, gate: &Arc<Gate>, tasks: &Tasks) -> Re
             server.with_pages(ui::Pages::with_console(Arc::clone(gate), redis, Some(commands), undo));
         let http::Config { default_consistency, body_timeout, max_connections, .. } = config.http;
         let grpc = grpc::Config { default_consistency, body_timeout, max_connections };
-        let server = server.with_grpc(Grpc::endpoint(gate, &grpc)).behind(extras.proxies.clone());
-        let server = server.with_origins(extras.origins.clone());
+        let server = server.with_grpc(Grpc::endpoint(gate, &grpc)).behind(config.proxies.clone());
+        let server = server.with_origins(config.origins.clone());
         let (gate, stopped, patience) = (Arc::clone(gate), tasks.stopped(), config.shutdown.deadline);
         tasks.spawn("http", server.serve(gate, stopped, patience));
     }
@@ -113,33 +113,30 @@ fn listen_to_redis_clients(
     gate: &Arc<Gate>,
     tasks: &Tasks,
 ) -> Result<(Option<ui::Redis>, Option<resp::ClusterPort>), Error> {
-    let Setup { config, extras, .. } = setup;
+    let config = &setup.config;
     let tls = certify("resp", config.resp.listen.and(config.resp.tls.as_ref()), &[], (gate, tasks))?;
     let ports = bind_redis_ports(setup, tls.as_ref())?;
-    let socket = extras
-        .unix_socket
-        .as_ref()
-        .map(|path| listen_on(path, extras.unix_socket_mode).map_err(|error| OpenError::io(path, error)));
+    let socket = config.resp.unix_socket.as_ref().map(|path| {
+        listen_on(path, config.resp.unix_socket_mode).map_err(|error| OpenError::io(path, error))
+    });
     let (socket, name) = socket.transpose()?.unzip();
     if ports.is_empty() && socket.is_none() {
         return Ok((None, None));
     }
     let redis = ports.first().map(|port| ui::Redis { address: port.address(), is_encrypted: tls.is_some() });
     let server = setup.redis.as_ref();
-    let resp_extras = resp::Extras {
+    let resp = resp::Config {
         is_protected: server.is_some_and(|server| server.is_protected),
         starts_with_login: server.is_some_and(|server| server.needs_login()),
         has_peers: config.peer.listen.is_some(),
         is_supervised: server.is_some_and(|server| server.notify_socket.is_some()),
         system_bytes: system_bytes(&Real),
-        ..extras.resp
+        ..config.resp.clone()
     };
-    let (plain, cluster_port) =
-        resp::Server::on(ports, socket, config.resp.clone(), tls, Box::new(|| usage(&Real)))
-            .with_neighbours(Neighbours::read(&Real))
-            .with_extras(resp_extras)
-            .behind(extras.proxies.clone())
-            .split(Arc::clone(gate), tasks.stopped(), config.shutdown.deadline);
+    let (plain, cluster_port) = resp::Server::on(ports, socket, resp, tls, Box::new(|| usage(&Real)))
+        .with_neighbours(Neighbours::read(&Real))
+        .behind(config.proxies.clone())
+        .split(Arc::clone(gate), tasks.stopped(), config.shutdown.deadline);
     let waits = setup.is_single_redis();
     tasks.spawn("resp", async move {
         if waits {

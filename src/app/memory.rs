@@ -43,8 +43,8 @@ impl MemorySampler {
         let mut sampler = MemorySampler {
             gate: Arc::clone(gate),
             node: node.clone(),
-            sizing: setup.sizing(),
-            configured_bytes: setup.extras.memory_bytes,
+            sizing: setup.sizing,
+            configured_bytes: setup.config.memory_bytes,
             container: None,
             group_other_bytes: 0,
             has_reported_others: false,

@@ -47,14 +47,14 @@ impl Opened {
 /// Call this on the runtime of raft.
 pub(super) async fn open(mut setup: Setup) -> Result<Opened, Error> {
     if setup.config.restore_from.is_some()
-        && let Some(admin) = FirstAdmin::configured(&setup.config, &setup.extras)
+        && let Some(admin) = FirstAdmin::configured(&setup.config)
         && is_first_start(&setup)
     {
-        setup.extras.raft.restored_admin = blocking(&setup, move |_| Ok(admin.restored())).await?;
+        setup.restored_admin = blocking(&setup, move |_| Ok(admin.restored())).await?;
     }
     let Some(server) = setup.redis.clone() else {
         let is_new = is_first_start(&setup);
-        if let Some(path) = setup.extras.settings_file.as_ref().filter(|_| is_new) {
+        if let Some(path) = setup.config.settings_file.as_ref().filter(|_| is_new) {
             await_valid_settings(path).await;
         }
         let followed = blocking(&setup, |setup| Ok(last_record(setup))).await?;
@@ -77,7 +77,7 @@ pub(super) async fn open(mut setup: Setup) -> Result<Opened, Error> {
     })
     .await?;
     setup.config.data_dir = temporary.path().to_owned();
-    setup.extras.raft.sizing = place_sizing(setup.sizing(), temporary.path());
+    setup.sizing = place_sizing(setup.sizing, temporary.path());
     Ok(Opened { _temporary: Some(temporary), ..open_redis(&setup, &server).await? })
 }
 
@@ -101,7 +101,7 @@ async fn open_redis(setup: &Setup, server: &RedisServer) -> Result<Opened, Error
     })
 }
 
-fn start(setup @ Setup { config, extras, .. }: &Setup, server: &RedisServer) -> Start {
+fn start(setup @ Setup { config, .. }: &Setup, server: &RedisServer) -> Start {
     let peer = &config.peer;
     let role = match peer.listen.map(|listen| peer.advertise.clone().unwrap_or(listen.to_string())) {
         None => Role::Single,
@@ -118,7 +118,7 @@ fn start(setup @ Setup { config, extras, .. }: &Setup, server: &RedisServer) -> 
         // A restore from the cluster's own backups is permanent and guards against a lost volume, so the files take precedence.
         has_backup: config.restore_from.as_ref().is_some_and(|restore| restore.motive == Motive::Request),
         level: config.max_level,
-        registry: extras.raft.registry.clone(),
+        registry: config.registry.clone(),
         is_cluster_mode: config.resp.cluster_mode,
         due_limits: due_limits(setup, &server.assignments),
     }
@@ -147,9 +147,15 @@ async fn open_node(setup: &Setup, seed: Option<Restore>) -> Result<Node, OpenErr
             seed: config.seed,
             restore_from,
             restore_shard: config.restore_shard,
+            restored_admin: setup.restored_admin.clone(),
+            policy: Some(config.policy),
+            registry: config.registry.clone(),
+            undo_window: config.undo_window,
+            sizing: Some(setup.sizing),
+            obstacle: Arc::clone(&setup.obstacle),
             ..Options::new(&config.data_dir, Arc::new(Real), Arc::new(SystemClock))
         };
-        Node::open_with(options, None, setup.extras.raft.clone()).await
+        Node::open(options).await
     })
     .await
 }

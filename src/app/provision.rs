@@ -46,9 +46,9 @@ pub(super) struct Provision {
 impl Provision {
     /// Makes logins and readiness wait for the work. Call this before the gate opens.
     pub(super) fn new(opened: &Opened, gate: &Gate, kv: &Kv) -> Provision {
-        let Setup { config, extras, redis, .. } = &opened.setup;
+        let Setup { config, redis, .. } = &opened.setup;
         let is_new = opened.is_new;
-        let admin = FirstAdmin::configured(config, extras).filter(|_| !kv.door().has_users);
+        let admin = FirstAdmin::configured(config).filter(|_| !kv.door().has_users);
         if admin.is_some() {
             kv.await_admin();
         }
@@ -57,15 +57,15 @@ impl Provision {
         }
         let followed = Followed::new(opened);
         let store = StoreChanges::new(opened, kv);
-        let has_new_users = is_new && extras.users_dir.is_some();
+        let has_new_users = is_new && config.users_dir.is_some();
         gate.set_preparing(redis.is_some() || followed.is_some() || store.is_due() || has_new_users);
         Provision {
             admin,
             flags: Flags::new(opened),
             store,
-            seeds: if config.peer.listen.is_some() { extras.raft.registry.clone() } else { Vec::new() },
+            seeds: if config.peer.listen.is_some() { config.registry.clone() } else { Vec::new() },
             followed,
-            users_dir: extras.users_dir.clone(),
+            users_dir: config.users_dir.clone(),
             applied: BTreeMap::new(),
             errors: BTreeSet::new(),
             is_new,

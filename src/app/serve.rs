@@ -51,7 +51,7 @@ pub(crate) fn serve_as(redis: Option<RedisServer>, loaded: Loaded, reread: Rerea
     };
     restrict_umask();
     let setup = Setup::new(&loaded, redis);
-    report_container(&setup.sizing());
+    report_container(&setup.sizing);
     let config = &setup.config;
     let cores = setup.cores();
     let workers = config.threads.front_on(cores);
@@ -107,7 +107,7 @@ fn stand_in<T>(config: &Config, end: impl Future<Output = T>) -> Result<Option<T
 
 async fn run(loaded: Loaded, reread: Reread, setup: &Setup, raft: Handle) -> Result<(), Error> {
     let mut signals = Signals::listen()?;
-    let gate = Arc::new(Gate::starting(Arc::clone(&setup.extras.raft.obstacle)));
+    let gate = Arc::new(Gate::starting(Arc::clone(&setup.obstacle)));
     let tasks = Tasks::new();
     tasks.spawn("hang-ups", follow_hang_ups(HangUps::listen()?, loaded, reread, tasks.stopped()));
     let Listening { redis_address, cluster_port, loopback, starting, welcome } =
@@ -134,9 +134,9 @@ async fn run(loaded: Loaded, reread: Reread, setup: &Setup, raft: Handle) -> Res
     let _pid_file = write_pid_file(setup);
     // Before the gate opens, so that the first request can be traced.
     let exporter = export(config, &gate, node)?;
-    gate.show_deployment(&setup.extras.deployment);
+    gate.show_deployment(&config.deployment);
     tasks.spawn("memory", MemorySampler::start(&gate, node, setup).run(tasks.stopped()));
-    let user = kv.door().must_log_in.then_some(setup.extras.admin_name.as_str());
+    let user = kv.door().must_log_in.then_some(config.admin_name.as_str());
     gate.open(kv);
     gate.share_stats();
     if let Some(port) = cluster_port {
@@ -186,8 +186,7 @@ async fn assemble(gate: &Gate, opened: Opened) -> Result<Parts, Error> {
     let history = History::start(Arc::new(Real), Arc::new(SystemClock), config.data_dir.join("history"))?;
     let past = StatsHistory::new(history.clone(), Arc::new(SystemClock), config.history.slow);
     node.scripts().configure(config.scripts);
-    let mut kv =
-        Kv::with_options(node.clone(), config.service, Some(past), config.resp.quorum_timeout, config.watch);
+    let mut kv = Kv::new(node.clone(), config.service, Some(past));
     kv.redis = opened.redis.clone().map(|process| process as _);
     let mut provision = Provision::new(&opened, gate, &kv);
     provision.begin(&kv, node.peer_addresses().len() == 1 && !node.is_sharded()).await;
@@ -212,7 +211,7 @@ fn write_pid_file(setup: &Setup) -> Option<PidFile> {
 
 /// Starts the background work of the service.
 fn start_background_work(opened: &Opened, gate: &Arc<Gate>, tasks: &Tasks) {
-    let Setup { config, extras, .. } = &opened.setup;
+    let config = &opened.setup.config;
     if let Some(redis) = opened.redis.clone() {
         tasks.spawn("save-points", redis.follow_save_points(tasks.stopped()));
     }
@@ -221,7 +220,7 @@ fn start_background_work(opened: &Opened, gate: &Arc<Gate>, tasks: &Tasks) {
     if let Some(duties) = duties(config, gate, Arc::new(Real)) {
         tasks.spawn("kubernetes", duties.run(tasks.stopped()));
     }
-    if let Some(schedule) = extras.backup.clone() {
+    if let Some(schedule) = config.backup.clone() {
         tasks.spawn("backups", Arc::clone(gate).back_up(schedule, tasks.stopped()));
     }
     tasks.spawn("pops", Arc::clone(gate).settle_pops(tasks.stopped()));

@@ -1,19 +1,23 @@
 //! [`Setup`]: the whole configuration of a start.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use crate::config::{
-    Config, Extras, Listeners, Loaded, RedisServer, StoreValues, available_cores, fit_listeners,
-    raise_open_files,
+    Config, Listeners, Loaded, RedisServer, StoreValues, available_cores, fit_listeners, raise_open_files,
 };
 use crate::directory::Notes;
 use crate::disk::Real;
 use crate::sizing::Sizing;
+use crate::snapshot::AdminPassword;
 
 #[derive(Clone)]
 pub(super) struct Setup {
     pub(super) config: Config,
-    pub(super) extras: Extras,
+    pub(super) sizing: Sizing,
+    /// For a new cluster that begins with a backup.
+    pub(super) restored_admin: Option<AdminPassword>,
+    /// Receives the reason why the start waits for an operator.
+    pub(super) obstacle: Arc<OnceLock<&'static str>>,
     pub(super) store: StoreValues,
     /// Present if the node runs as `redis-server`.
     pub(super) redis: Option<RedisServer>,
@@ -27,20 +31,22 @@ impl Setup {
             u64::from(!values.save_points().is_empty()) + u64::from(values.is_append_only())
         };
         let sizing = Sizing { redis_copies: redis.as_ref().map_or(0, copies), ..loaded.sizing() };
-        let mut extras = loaded.extras();
         let listeners = Listeners {
             has_http: redis.as_ref().is_none_or(|redis| redis.has_http),
-            has_resp: loaded.config.resp.listen.is_some() || extras.unix_socket.is_some(),
+            has_resp: loaded.config.resp.listen.is_some() || loaded.config.resp.unix_socket.is_some(),
         };
         let mut config = fit_listeners(loaded.config.clone(), raise_open_files(), listeners);
         config.wal = loaded.sized_wal();
-        extras.raft.sizing = sizing;
         let noted_max_bytes = Notes::new(Arc::new(Real), &config.data_dir).max_bytes();
-        Setup { config, extras, store: StoreValues::of(loaded), redis, noted_max_bytes }
-    }
-
-    pub(super) fn sizing(&self) -> Sizing {
-        self.extras.raft.sizing
+        Setup {
+            config,
+            sizing,
+            restored_admin: None,
+            obstacle: Arc::default(),
+            store: StoreValues::of(loaded),
+            redis,
+            noted_max_bytes,
+        }
     }
 
     /// The cores for which the node starts threads. In place of one Redis it has one thread, as Redis does: a write then
@@ -51,7 +57,7 @@ impl Setup {
         }
         // A single `redis-server` follows its flags.
         let noted_bytes = self.noted_max_bytes.filter(|_| !self.is_single_redis());
-        self.sizing().cores(available_cores(), noted_bytes.unwrap_or(self.config.seed.max_bytes))
+        self.sizing.cores(available_cores(), noted_bytes.unwrap_or(self.config.seed.max_bytes))
     }
 
     /// Whether the node stands in for one Redis process.

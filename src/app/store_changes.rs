@@ -84,8 +84,8 @@ impl StoreChanges {
 }
 
 /// The values that no other source governs. A settings file governs all, and `redis-server` has most among its flags.
-fn followed_values(Setup { store, extras, redis, .. }: &Setup) -> StoreValues {
-    if extras.settings_file.is_some() {
+fn followed_values(Setup { store, config, redis, .. }: &Setup) -> StoreValues {
+    if config.settings_file.is_some() {
         return StoreValues::default();
     }
     let flags = record(redis.iter().flat_map(|redis| &redis.assignments));

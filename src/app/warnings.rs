@@ -43,7 +43,7 @@ pub(super) fn report(setup: &Setup, node: &Node, kv: &Kv) {
 }
 
 fn report_sizes(setup: &Setup, node: &Node) {
-    let sizing = setup.sizing();
+    let sizing = setup.sizing;
     let sizes =
         sized_values(&sizing, &node.memory().load()).map(|(name, value)| format!("{name}={value}")).join(" ");
     tracing::info!(
@@ -93,13 +93,13 @@ fn report_bitnami(redis: &RedisServer, is_open: bool) {
     }
 }
 
-fn report_reach(Setup { config, extras, .. }: &Setup) {
+fn report_reach(Setup { config, .. }: &Setup) {
     let is_in_container = || {
         ["/.dockerenv", "/run/.containerenv"].map(Path::new).into_iter().any(exists)
             || std::env::var_os("KUBERNETES_SERVICE_HOST").is_some()
     };
     // Any other address than `auto` is a choice.
-    if config.resp.may_be_taken && extras.unix_socket.is_none() && is_in_container() {
+    if config.resp.may_be_taken && config.resp.unix_socket.is_none() && is_in_container() {
         tracing::warn!(
             "no Redis client outside this container can reach the node, because resp.listen is on loopback: set \
              KVORUM_RESP__LISTEN=0.0.0.0:6379 (and KVORUM_HTTP__LISTEN=0.0.0.0:8080 for HTTP), with \
@@ -124,16 +124,16 @@ fn exists(path: &Path) -> bool {
 }
 
 /// Warns at the start about settings that leave too little memory.
-fn report_limits(Setup { extras, .. }: &Setup, node: &Node) {
+fn report_limits(Setup { config, sizing, .. }: &Setup, node: &Node) {
     let store = node.store_status();
     if !store.is_initialized {
         // The node is joining a cluster, and has no settings yet.
         return;
     }
-    let Some(limit) = extras.raft.sizing.container_bytes else { return };
-    let most = extras.raft.sizing.advised_store_bytes();
+    let Some(limit) = sizing.container_bytes else { return };
+    let most = sizing.advised_store_bytes();
     // The limit of a settings file comes with the quorum.
-    if store.max_bytes == 0 && extras.settings_file.is_none() {
+    if store.max_bytes == 0 && config.settings_file.is_none() {
         tracing::warn!(
             limit_bytes = limit,
             "memory is limited by a control group, and store.max_bytes is not set"

@@ -48,3 +48,20 @@ pub enum Error {
     #[error("{0}")]
     Invalid(String),
 }
+
+/// An invalid setting: the reason, and the key if a single one is to blame.
+#[derive(Debug)]
+pub(super) struct Invalid {
+    pub(super) key: Option<&'static str>,
+    pub(super) reason: String,
+}
+
+impl From<String> for Invalid {
+    fn from(reason: String) -> Invalid {
+        Invalid { key: None, reason }
+    }
+}
+
+pub(super) fn invalid(key: &'static str, reason: impl Into<String>) -> Invalid {
+    Invalid { key: Some(key), reason: reason.into() }
+}

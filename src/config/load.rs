@@ -7,7 +7,6 @@ use std::path::{Path, PathBuf};
 use config::{Config as Layers, ConfigError, File, FileFormat, Source, Value, ValueKind};
 
 use super::error::Error;
-use super::extras::Extras;
 use super::keys::{KEYS, Key};
 use super::nearest::nearest;
 use super::origin::Origin;
@@ -52,16 +51,6 @@ impl Loaded {
     pub fn differences(&self, other: &Loaded) -> Vec<&'static str> {
         let pairs = self.settings.iter().zip(&other.settings);
         pairs.filter(|(one, other)| one.value != other.value).map(|(one, _)| one.key.name).collect()
-    }
-
-    /// The settings that are not in [`Loaded::config`]. They are read again from their values.
-    pub(crate) fn extras(&self) -> Extras {
-        let mut in_force = defaults();
-        for Setting { key, value, origin } in self.settings.iter().filter(|setting| !setting.key.secret) {
-            in_force.insert(key.name, (Value::from(value.as_str()), origin.clone()));
-        }
-        let raw = raw(&in_force).expect("`load` has read the same values");
-        Extras::from_raw(&raw).expect("`load` has checked the same values")
     }
 }
 
@@ -170,9 +159,7 @@ fn parse(
     in_force: &BTreeMap<&'static str, (Value, Origin)>,
     variables: &[(OsString, OsString)],
 ) -> Result<Config, Error> {
-    let raw = raw(in_force)?;
-    let config = Extras::from_raw(&raw).and_then(|_| Config::from_raw(raw, variables));
-    config.map_err(|invalid| match invalid.key {
+    Config::from_raw(&raw(in_force)?, variables).map_err(|invalid| match invalid.key {
         Some(key) => {
             let origin = in_force.get(key).map_or(Origin::Default, |(_, origin)| origin.clone());
             Error::BadValue { key: key.to_owned(), origin, reason: redact(&invalid.reason) }

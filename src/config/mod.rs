@@ -12,8 +12,8 @@
 //! `KVORUM_PORT=tcp://..` for a Service of that name.
 
 mod error;
-mod extras;
 mod keys;
+mod listeners;
 mod load;
 mod memory;
 mod nearest;
@@ -32,19 +32,18 @@ mod threads;
 mod usage;
 
 pub use error::Error;
-pub(crate) use extras::Extras;
 pub use keys::{KEYS, Key};
 pub use load::{Loaded, Setting, Sources, load};
 pub use memory::limit_bytes as memory_limit_bytes;
 pub(crate) use memory::{Container, spare_bytes as spare_memory_bytes};
+pub use open_files::raise as raise_open_files;
 pub(crate) use open_files::{Listeners, fit_listeners};
-pub use open_files::{fit as fit_open_files, raise as raise_open_files};
 pub use origin::Origin;
 pub(crate) use redis::{
     RedisPaths, RedisServer, SavePoint, StartFrom, Values as RedisValues, closes_default_user,
     is_redis_argument, read_acl_file, read_users,
 };
-pub use settings::{Config, FirstAdmin};
+pub use settings::Config;
 pub(crate) use settings_file::SettingsFile;
 pub use size::Size;
 pub(crate) use sizing::{available_cores, place_sizing, sized_values};

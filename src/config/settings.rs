@@ -7,20 +7,27 @@ use std::path::PathBuf;
 use std::str::FromStr;
 use std::time::Duration;
 
+use super::error::{Invalid, invalid};
+use super::listeners::{address_of, http_of, path_of, resp_of};
 use super::raw::Raw;
 use super::threads::{self, Threads};
-use crate::bucket::Location;
-use crate::model::{Level, Settings, UserName};
-use crate::net::TlsFiles;
-use crate::service::{self, Consistencies};
+use crate::bucket::{Location, Retention};
+use crate::model::{Level, Policy, RegistryChange, Settings, UserName};
+use crate::net::ProxyProtocol;
+use crate::service::{self, BackupSchedule};
+use crate::sizing::MIN_CONTAINER_BYTES;
+use crate::telemetry::Deployment;
 use crate::telemetry::otlp::Switch;
-use crate::{history, http, kubernetes, raft, resp, shutdown, telemetry, ui, wal};
+use crate::{history, http, kubernetes, raft, resp, shutdown, telemetry, wal};
 
 /// Longest wait for the permission to stop. No orchestrator waits for a hook that long.
 const MAX_LIFECYCLE_WAIT: Duration = Duration::from_secs(86_400);
 
 /// How long a request may take, in milliseconds.
 const REQUEST_TIMEOUT_MS: RangeInclusive<u128> = 10..=3_600_000;
+
+/// How long a command may wait for a leader, in milliseconds.
+const QUORUM_TIMEOUT_MS: RangeInclusive<u128> = 10..=86_400_000;
 
 /// All settings.
 #[derive(Clone, Debug)]
@@ -29,12 +36,22 @@ pub struct Config {
     pub http: http::Config,
     /// The listener for Redis clients.
     pub resp: resp::Config,
+    /// The origins of other sites whose pages may call the HTTP API.
+    pub(crate) origins: http::Origins,
+    /// The proxies that may name their clients with the PROXY protocol.
+    pub(crate) proxies: ProxyProtocol,
     /// How requests are served.
     pub service: service::Config,
     /// Directory of log, snapshots and identity.
     pub data_dir: PathBuf,
     /// The replicated settings that a new cluster begins with.
     pub seed: Settings,
+    /// The eviction policy of a new cluster.
+    pub(crate) policy: Policy,
+    /// The further settings and the eviction rules of a new cluster.
+    pub(crate) registry: Vec<RegistryChange>,
+    /// The file that the replicated settings follow, if any.
+    pub(crate) settings_file: Option<PathBuf>,
     /// Communication with other members.
     pub peer: raft::PeerConfig,
     /// The highest level that the node is to understand.
@@ -51,16 +68,20 @@ pub struct Config {
     pub wal_keep_bytes: u64,
     /// When snapshots are taken.
     pub snapshot: raft::SnapshotConfig,
+    /// How far back earlier states can be rebuilt.
+    pub(crate) undo_window: raft::UndoWindow,
+    /// The scheduled backups, if any.
+    pub(crate) backup: Option<BackupSchedule>,
     /// Agreement on the log.
     pub raft: raft::Config,
     /// How the node's own history is kept.
     pub history: history::Config,
     /// The limits of Lua scripts.
     pub scripts: service::ScriptConfig,
-    /// The limits of watches.
-    pub watch: service::WatchConfig,
     /// How many threads the process has.
     pub threads: Threads,
+    /// The memory limit of the container, for a process that cannot see it.
+    pub(crate) memory_bytes: Option<u64>,
     /// How long to wait for the permission to stop.
     pub lifecycle_wait: Duration,
     /// Whether the node is under maintenance: somebody works on its data, and no node runs.
@@ -71,66 +92,48 @@ pub struct Config {
     pub telemetry: telemetry::Config,
     /// The export of traces and metrics.
     pub export: telemetry::otlp::Settings,
-    /// The admin that a cluster without users begins with.
-    pub first_admin: Option<FirstAdmin>,
+    /// Where the node runs, for dashboards and alerts.
+    pub(crate) deployment: Deployment,
+    /// The name of the admin that a cluster without users begins with.
+    pub(crate) admin_name: String,
+    /// The file with that admin's password, if any.
+    pub(crate) admin_password_file: Option<PathBuf>,
+    /// Whether a change of that file changes the password.
+    pub(crate) follows_admin_password: bool,
+    /// The directory of declared users, if any.
+    pub(crate) users_dir: Option<PathBuf>,
     /// Whether a listener may be reachable from other machines without accounts.
     pub allow_anonymous: bool,
     /// The node's duties for Kubernetes.
     pub kubernetes: kubernetes::Config,
 }
 
-/// The admin that a cluster without users begins with.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct FirstAdmin {
-    /// The name.
-    pub name: String,
-    /// The file with the password.
-    pub password_file: PathBuf,
-}
-
-/// An invalid setting: the reason, and the key if a single one is to blame.
-#[derive(Debug)]
-pub(super) struct Invalid {
-    pub(super) key: Option<&'static str>,
-    pub(super) reason: String,
-}
-
-impl From<String> for Invalid {
-    fn from(reason: String) -> Invalid {
-        Invalid { key: None, reason }
-    }
-}
-
-pub(super) fn invalid(key: &'static str, reason: impl Into<String>) -> Invalid {
-    Invalid { key: Some(key), reason: reason.into() }
-}
-
 impl Config {
     /// Converts and checks the raw settings. `variables` are those of the environment.
-    pub(super) fn from_raw(raw: Raw, variables: &[(OsString, OsString)]) -> Result<Config, Invalid> {
+    pub(super) fn from_raw(raw: &Raw, variables: &[(OsString, OsString)]) -> Result<Config, Invalid> {
         let config = Config {
             http: http_of(&raw.http, &raw.ops, &raw.peer.advertise)?,
-            resp: resp_of(&raw.resp)?,
-            service: service::Config {
-                request_timeout: Duration::from_millis(raw.http.request_timeout_ms),
-                drain: Duration::from_millis(raw.shutdown.drain_ms),
-                accounts: accounts_of(&raw.auth)?,
-            },
-            data_dir: data_dir_of(&raw)?,
+            resp: resp_of(raw)?,
+            origins: http::Origins::parse(&raw.http.allowed_origins)
+                .map_err(|reason| invalid("http.allowed_origins", reason))?,
+            proxies: ProxyProtocol::trusting(&raw.proxy_protocol.from)
+                .map_err(|reason| invalid("proxy_protocol.from", reason))?,
+            service: service_of(raw)?,
+            data_dir: data_dir_of(raw)?,
             seed: raw.store.settings,
+            policy: raw.store.policy,
+            registry: raw.store.registry.clone(),
+            settings_file: path_of(&raw.cluster.settings_file),
             peer: peer_of(&raw.peer, &raw.cluster)?,
             max_level: max_level_of(raw.cluster.max_level)?,
             state_hash_every: raw.cluster.state_hash_every,
             restore_shard: restore_shard_of(&raw.cluster.restore_shard)?,
-            restore_from: restore_from_of(raw.cluster, &raw.backup.url)?,
+            restore_from: restore_from_of(&raw.cluster, &raw.backup.url)?,
             wal: wal_of(&raw.wal)?,
             wal_keep_bytes: raw.wal.keep_bytes.0,
-            snapshot: raft::SnapshotConfig {
-                every_bytes: raw.snapshot.every_bytes.0,
-                every_entries: raw.snapshot.every_entries,
-                every_s: raw.snapshot.every_s,
-                side_buffer_bytes: raw.snapshot.side_buffer_bytes.0,
-            },
+            snapshot: snapshot_of(&raw.snapshot),
+            undo_window: undo_window_of(&raw.snapshot),
+            backup: schedule_of(&raw.backup)?,
             raft: raft::Config {
                 heartbeat_ms: raw.raft.heartbeat_ms,
                 election_min_ms: raw.raft.election_min_ms,
@@ -144,16 +147,8 @@ impl Config {
                 max_time: Duration::from_millis(raw.scripts.max_time_ms),
                 max_memory_bytes: usize::try_from(raw.scripts.max_memory_bytes.0).unwrap_or(usize::MAX),
             },
-            watch: service::WatchConfig {
-                buffer_bytes: raw.watch.buffer_bytes.0,
-                max_watchers: usize::try_from(raw.watch.max_watchers).unwrap_or(usize::MAX),
-            },
-            threads: Threads {
-                front: threads::parse(raw.runtime.front_threads)
-                    .map_err(|reason| invalid("runtime.front_threads", reason))?,
-                raft: threads::parse(raw.runtime.raft_threads)
-                    .map_err(|reason| invalid("runtime.raft_threads", reason))?,
-            },
+            threads: threads_of(&raw.runtime)?,
+            memory_bytes: memory_of(raw.runtime.memory_bytes.0)?,
             lifecycle_wait: Duration::from_secs(raw.lifecycle.wait_s),
             is_under_maintenance: is_among(&raw.lifecycle.maintenance, &raw.peer.advertise),
             shutdown: shutdown::Config {
@@ -161,17 +156,20 @@ impl Config {
                 deadline: Duration::from_millis(raw.shutdown.deadline_ms),
             },
             telemetry: telemetry::Config {
-                level: raw.log.level,
+                level: raw.log.level.clone(),
                 format: telemetry::Format::from_str(&raw.log.format).map_err(|e| invalid("log.format", e))?,
             },
             export: export_of(&raw.telemetry, variables)?,
-            first_admin: first_admin_of(&raw.auth)?,
-            allow_anonymous: raw.auth.allow_anonymous,
-            kubernetes: kubernetes::Config {
-                leave: raw.kubernetes.leave,
-                leader_label: Some(raw.kubernetes.leader_label).filter(|label| !label.is_empty()),
-                account_dir: PathBuf::from(raw.kubernetes.account_dir),
+            deployment: Deployment {
+                name: raw.telemetry.deployment.clone(),
+                machine: raw.telemetry.machine.clone(),
             },
+            admin_name: raw.auth.admin_name.clone(),
+            admin_password_file: admin_password_file_of(&raw.auth)?,
+            follows_admin_password: raw.auth.follow_admin_password,
+            users_dir: path_of(&raw.auth.users_dir),
+            allow_anonymous: raw.auth.allow_anonymous,
+            kubernetes: kubernetes_of(&raw.kubernetes),
         };
         config.validate()?;
         Ok(config)
@@ -184,13 +182,17 @@ impl Config {
             let (least, most) = (REQUEST_TIMEOUT_MS.start(), REQUEST_TIMEOUT_MS.end());
             return Err(invalid("http.request_timeout_ms", format!("must be between {least} and {most}")));
         }
+        if !QUORUM_TIMEOUT_MS.contains(&self.service.quorum_timeout.as_millis()) {
+            let (least, most) = (QUORUM_TIMEOUT_MS.start(), QUORUM_TIMEOUT_MS.end());
+            return Err(format!("resp.quorum_timeout_ms must be from {least} to {most}").into());
+        }
         self.service.accounts.validate()?;
         self.wal.validate().map_err(|error| error.to_string())?;
         self.snapshot.validate()?;
         self.raft.validate()?;
         self.history.validate()?;
         self.scripts.validate()?;
-        self.watch.validate()?;
+        self.service.watch.validate()?;
         self.shutdown.validate()?;
         if self.lifecycle_wait > MAX_LIFECYCLE_WAIT {
             let most = MAX_LIFECYCLE_WAIT.as_secs();
@@ -230,6 +232,48 @@ fn is_among(hosts: &str, address: &str) -> bool {
     hosts.any(|name| name == host || name == first)
 }
 
+fn service_of(raw: &Raw) -> Result<service::Config, Invalid> {
+    Ok(service::Config {
+        request_timeout: Duration::from_millis(raw.http.request_timeout_ms),
+        quorum_timeout: Duration::from_millis(raw.resp.quorum_timeout_ms),
+        drain: Duration::from_millis(raw.shutdown.drain_ms),
+        accounts: accounts_of(&raw.auth)?,
+        watch: service::WatchConfig {
+            buffer_bytes: raw.watch.buffer_bytes.0,
+            max_watchers: usize::try_from(raw.watch.max_watchers).unwrap_or(usize::MAX),
+        },
+    })
+}
+
+fn snapshot_of(raw: &super::raw::Snapshot) -> raft::SnapshotConfig {
+    raft::SnapshotConfig {
+        every_bytes: raw.every_bytes.0,
+        every_entries: raw.every_entries,
+        every_s: raw.every_s,
+        side_buffer_bytes: raw.side_buffer_bytes.0,
+    }
+}
+
+fn undo_window_of(raw: &super::raw::Snapshot) -> raft::UndoWindow {
+    raft::UndoWindow { span: Duration::from_secs(raw.undo_window_s), max_bytes: raw.undo_max_bytes.0 }
+}
+
+fn threads_of(raw: &super::raw::Runtime) -> Result<Threads, Invalid> {
+    Ok(Threads {
+        front: threads::parse(raw.front_threads)
+            .map_err(|reason| invalid("runtime.front_threads", reason))?,
+        raft: threads::parse(raw.raft_threads).map_err(|reason| invalid("runtime.raft_threads", reason))?,
+    })
+}
+
+fn kubernetes_of(raw: &super::raw::Kubernetes) -> kubernetes::Config {
+    kubernetes::Config {
+        leave: raw.leave,
+        leader_label: Some(raw.leader_label.clone()).filter(|label| !label.is_empty()),
+        account_dir: PathBuf::from(&raw.account_dir),
+    }
+}
+
 fn accounts_of(raw: &super::raw::Auth) -> Result<service::AccountsConfig, Invalid> {
     let open_registration = match raw.registration.as_str() {
         "open" => true,
@@ -250,13 +294,10 @@ fn accounts_of(raw: &super::raw::Auth) -> Result<service::AccountsConfig, Invali
     })
 }
 
-fn first_admin_of(raw: &super::raw::Auth) -> Result<Option<FirstAdmin>, Invalid> {
-    if raw.admin_password_file.is_empty() {
-        return Ok(None);
-    }
-    let name = UserName::new(&raw.admin_name);
-    let name = name.map_err(|error| invalid("auth.admin_name", error.to_string()))?.to_string();
-    Ok(Some(FirstAdmin { name, password_file: PathBuf::from(&raw.admin_password_file) }))
+fn admin_password_file_of(raw: &super::raw::Auth) -> Result<Option<PathBuf>, Invalid> {
+    let Some(file) = path_of(&raw.admin_password_file) else { return Ok(None) };
+    UserName::new(&raw.admin_name).map_err(|error| invalid("auth.admin_name", error.to_string()))?;
+    Ok(Some(file))
 }
 
 fn export_of(
@@ -267,100 +308,6 @@ fn export_of(
     let traces = switch("telemetry.traces", &raw.traces)?;
     let metrics = switch("telemetry.metrics", &raw.metrics)?;
     Ok(telemetry::otlp::Settings::read(variables, traces, metrics)?)
-}
-
-fn address_of(key: &'static str, text: &str) -> Result<SocketAddr, Invalid> {
-    SocketAddr::from_str(text)
-        .map_err(|_| invalid(key, "expected an IP address and a port, such as 127.0.0.1:8080 or [::1]:8080"))
-}
-
-fn http_of(raw: &super::raw::Http, ops: &super::raw::Ops, advertise: &str) -> Result<http::Config, Invalid> {
-    let listen = address_of("http.listen", &raw.listen)?;
-    let ops_listen = if ops.listen.is_empty() { None } else { Some(address_of("ops.listen", &ops.listen)?) };
-    let default_consistency = Consistencies::named(&raw.default_consistency)
-        .ok_or_else(|| invalid("http.default_consistency", "expected linearizable, lease or stale"))?;
-    let mut hosts = http::Hosts::parse(&raw.allowed_hosts).map_err(|entry| {
-        invalid(
-            "http.allowed_hosts",
-            format!("{entry:?} is not a host name, such as kv.example.com or *.example.com"),
-        )
-    })?;
-    // The name by which other members know this one; an address needs no place in the list.
-    hosts.add(advertise.rsplit_once(':').map_or("", |(host, _)| host));
-    let max_connections = usize::try_from(raw.max_connections).unwrap_or(usize::MAX);
-    let proxies = http::Proxies::trusting(&raw.trusted_proxies)
-        .map_err(|reason| invalid("http.trusted_proxies", reason))?
-        .below(&raw.base_path, ui::Pages::has_root)
-        .map_err(|reason| invalid("http.base_path", reason))?;
-    Ok(http::Config {
-        listen,
-        hosts,
-        proxies,
-        ops_listen,
-        default_consistency,
-        max_connections,
-        header_timeout: Duration::from_millis(raw.header_timeout_ms),
-        body_timeout: Duration::from_millis(raw.body_timeout_ms),
-        idle_timeout: Duration::from_millis(raw.idle_timeout_ms),
-        tls: listener_tls_of(
-            "http.tls_cert_file",
-            [&raw.tls_cert_file, &raw.tls_key_file, &raw.tls_client_ca_file],
-        )?,
-    })
-}
-
-fn resp_of(raw: &super::raw::Resp) -> Result<resp::Config, Invalid> {
-    let defaults = resp::Config::default();
-    let (listen, may_be_taken) = match raw.listen.as_str() {
-        "" => (None, false),
-        "auto" => (defaults.listen, true),
-        address => (Some(address_of("resp.listen", address)?), false),
-    };
-    let default_consistency = Consistencies::named(&raw.default_consistency)
-        .ok_or_else(|| invalid("resp.default_consistency", "expected linearizable, lease or stale"))?;
-    let cluster_listen = match raw.cluster_listen.as_str() {
-        "" => None,
-        "auto" => listen.map(resp::Config::default_cluster_listen),
-        address => listen.and(Some(address_of("resp.cluster_listen", address)?)),
-    };
-    let names = raw.sentinel_names.split(',').map(str::trim).filter(|name| !name.is_empty());
-    Ok(resp::Config {
-        listen,
-        advertise: advertised_of("resp.advertise", &raw.advertise)?,
-        cluster_listen,
-        cluster_advertise: advertised_of("resp.cluster_advertise", &raw.cluster_advertise)?,
-        cluster_mode: raw.cluster_mode,
-        sentinel_names: names.map(str::to_owned).collect(),
-        anonymous_handshake: raw.anonymous_handshake,
-        quorum_timeout: Duration::from_millis(raw.quorum_timeout_ms),
-        may_be_taken,
-        default_consistency,
-        max_connections: usize::try_from(raw.max_connections).unwrap_or(usize::MAX),
-        idle_timeout: Some(raw.idle_timeout_ms).filter(|ms| *ms > 0).map(Duration::from_millis),
-        send_timeout: Duration::from_millis(raw.send_timeout_ms),
-        tls: listener_tls_of(
-            "resp.tls_cert_file",
-            [&raw.tls_cert_file, &raw.tls_key_file, &raw.tls_client_ca_file],
-        )?,
-    })
-}
-
-fn advertised_of(key: &'static str, address: &str) -> Result<Option<String>, Invalid> {
-    if address.is_empty() {
-        return Ok(None);
-    }
-    raft::check_address(address).map_err(|what| invalid(key, format!("{address} {what}")))?;
-    Ok(Some(address.to_owned()))
-}
-
-/// The files of a listener for clients: certificate, key, authorities of clients. `cert` is the setting for the first.
-fn listener_tls_of(cert: &'static str, files: [&String; 3]) -> Result<Option<TlsFiles>, Invalid> {
-    let files = files.map(|file| Some(PathBuf::from(file)).filter(|path| !path.as_os_str().is_empty()));
-    match files {
-        [Some(cert), Some(key), client_ca] => Ok(Some(TlsFiles { cert, key, client_ca })),
-        [None, None, None] => Ok(None),
-        _ => Err(invalid(cert, "TLS requires both a certificate and its key")),
-    }
 }
 
 fn data_dir_of(raw: &Raw) -> Result<PathBuf, Invalid> {
@@ -432,10 +379,10 @@ fn max_level_of(level: u64) -> Result<Level, Invalid> {
     }
 }
 
-fn restore_from_of(raw: super::raw::Cluster, backup_url: &str) -> Result<Option<raft::Restore>, Invalid> {
+fn restore_from_of(raw: &super::raw::Cluster, backup_url: &str) -> Result<Option<raft::Restore>, Invalid> {
     let lifetimes = raft::Lifetimes::named(&raw.restore_ttl)
         .ok_or_else(|| invalid("cluster.restore_ttl", "expected deadline or remaining"))?;
-    let file = PathBuf::from(raw.restore_from);
+    let file = PathBuf::from(&raw.restore_from);
     let source = Location::of_path(&file).map_err(|reason| invalid("cluster.restore_from", reason))?;
     let is_own = Location::parse(backup_url).is_ok_and(|own| source == Some(own));
     let motive = if is_own { raft::Motive::OwnBackups } else { raft::Motive::Request };
@@ -459,4 +406,33 @@ fn wal_of(raw: &super::raw::Wal) -> Result<wal::Config, Invalid> {
         interval: Duration::from_millis(raw.interval_ms),
         cache_bytes: usize::try_from(raw.cache_bytes.0).unwrap_or(usize::MAX),
     })
+}
+
+/// A number without a unit is often meant as mebibytes, and would make the node reject every write.
+fn memory_of(bytes: u64) -> Result<Option<u64>, Invalid> {
+    match bytes {
+        0 => Ok(None),
+        MIN_CONTAINER_BYTES.. => Ok(Some(bytes)),
+        _ => Err(invalid(
+            "runtime.memory_bytes",
+            format!("expected 0, or at least {}MiB", MIN_CONTAINER_BYTES >> 20),
+        )),
+    }
+}
+
+fn schedule_of(raw: &super::raw::Backup) -> Result<Option<BackupSchedule>, Invalid> {
+    for (key, value) in [("backup.interval_s", raw.interval_s), ("backup.keep", raw.keep)] {
+        if value == 0 {
+            return Err(invalid(key, "expected at least 1"));
+        }
+    }
+    if raw.url.is_empty() {
+        return Ok(None);
+    }
+    let location = Location::parse(&raw.url).map_err(|reason| invalid("backup.url", reason))?;
+    if location.is_file() {
+        return Err(invalid("backup.url", "expected a prefix, not the name of a file"));
+    }
+    let retention = Retention { recent: raw.keep as usize, days: raw.keep_days as usize };
+    Ok(Some(BackupSchedule { location, interval: Duration::from_secs(raw.interval_s), retention }))
 }

@@ -8,13 +8,14 @@ use super::origin::Origin;
 use super::settings::Config;
 use crate::disk::{Disk, Real, Space, is_tmpfs};
 use crate::sizing::{Configured, Load, Sizing};
-use crate::text::parse_size;
 use crate::wal;
 
 impl Loaded {
     /// The sizing of a node with this configuration on this machine.
     pub(crate) fn sizing(&self) -> Sizing {
-        let Config { wal, snapshot, watch, peer, data_dir, wal_keep_bytes, .. } = &self.config;
+        let Config {
+            wal, snapshot, service, peer, data_dir, wal_keep_bytes, undo_window, memory_bytes, ..
+        } = &self.config;
         let configured = Configured {
             segment_bytes: self.if_set("wal.segment_bytes", wal.segment_bytes),
             cache_bytes: self.if_set("wal.cache_bytes", wal.cache_bytes as u64),
@@ -22,16 +23,15 @@ impl Loaded {
             every_bytes: self.if_set("snapshot.every_bytes", snapshot.every_bytes),
             every_entries: self.if_set("snapshot.every_entries", snapshot.every_entries),
             side_buffer_bytes: self.if_set("snapshot.side_buffer_bytes", snapshot.side_buffer_bytes),
-            feed_bytes: self.if_set("watch.buffer_bytes", watch.buffer_bytes),
+            feed_bytes: self.if_set("watch.buffer_bytes", service.watch.buffer_bytes),
         };
-        let extras = self.extras();
         let sizing = Sizing {
             has_peers: peer.listen.is_some(),
-            has_undo_window: !extras.raft.undo_window.span.is_zero(),
+            has_undo_window: !undo_window.span.is_zero(),
             configured,
             ..Sizing::default()
         };
-        place_sizing(Container::apply(Container::read(&Real, extras.memory_bytes).as_ref(), sizing), data_dir)
+        place_sizing(Container::apply(Container::read(&Real, *memory_bytes).as_ref(), sizing), data_dir)
     }
 
     /// The settings with which a log opens, at a start or in an offline command. Neither knows the data by then.
@@ -42,14 +42,10 @@ impl Loaded {
         }
     }
 
-    /// A program may also have changed the value after it was loaded.
+    /// `None` if no source has set the value.
     fn if_set(&self, name: &str, value: u64) -> Option<u64> {
         let setting = self.settings.iter().find(|setting| setting.key.name == name);
-        setting
-            .is_none_or(|setting| {
-                setting.origin != Origin::Default || parse_size(setting.key.default) != Some(value)
-            })
-            .then_some(value)
+        setting.is_none_or(|setting| setting.origin != Origin::Default).then_some(value)
     }
 }
 

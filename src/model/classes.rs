@@ -66,7 +66,7 @@ pub(crate) enum RuleTarget {
 
 /// The eviction rules of a cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct EvictionRules {
+pub struct EvictionRules {
     /// Counts the changes, so that rules that were changed and changed back differ from their former selves.
     version: u64,
     scoped: ScopedRules<Class>,

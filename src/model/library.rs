@@ -50,7 +50,7 @@ pub(crate) struct FunctionFlags(u8);
 
 /// Turns one set of libraries into another.
 #[derive(Clone, Default, PartialEq, Eq)]
-pub(crate) struct LibraryChange {
+pub struct LibraryChange {
     /// The hash of the old set. The change has no effect on any other.
     pub(crate) base: u64,
     /// The number of changes that shard 0 has made up to the new set.

@@ -50,7 +50,7 @@ pub(crate) enum Signal {
 
 /// The setting `notify-keyspace-events`, or a class of events. Bit `n` stands for letter `n` of [`LETTERS`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Notifications(u16);
+pub struct Notifications(u16);
 
 /// The letters of Redis, in its order.
 const LETTERS: &[u8] = b"g$lshzxetdnKE";

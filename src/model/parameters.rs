@@ -4,7 +4,7 @@
 
 /// A replicated number. The discriminants are its code in the log and in snapshots.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Parameter {
+pub enum Parameter {
     /// SLOWLOG records commands that take this many microseconds; -1: none.
     SlowMicros = 0,
     /// Maximum entries of SLOWLOG.

@@ -7,7 +7,7 @@ use super::Eviction;
 
 /// An eviction policy. The numbers are part of the log and of snapshots.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Policy {
+pub enum Policy {
     Lru = 0,
     VolatileLru = 1,
     VolatileTtl = 2,

@@ -26,7 +26,7 @@ pub(crate) struct PopId {
 
 /// The elements of one pop, and the place that they came from.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct HeldPop {
+pub struct HeldPop {
     pub(crate) id: PopId,
     /// The time of the pop, or of its last renewal.
     pub(crate) renewed: Timestamp,
@@ -43,7 +43,7 @@ pub(crate) struct HeldPop {
 
 /// The fate of some pops. An id that the store does not hold has no effect.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Receipts {
+pub struct Receipts {
     /// Their replies were written.
     pub(crate) confirmed: Vec<PopId>,
     /// Their elements go back, in this order.

@@ -8,7 +8,7 @@ const MAX_BYTES: usize = 4_096;
 
 /// Prefixes of keys, separated by commas. None of them is empty.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Prefixes(Arc<str>);
+pub struct Prefixes(Arc<str>);
 
 impl Prefixes {
     /// Reads a list whose items are separated by commas or spaces.

@@ -33,7 +33,7 @@ use super::{HeldPop, Key, LibraryChange, Notifications, Parameter, Policy, Prefi
 
 /// `Debug` prints the length of a script only: it may hold values.
 #[derive(Clone, PartialEq, Eq)]
-pub(crate) enum RegistryChange {
+pub enum RegistryChange {
     /// A pinned script stays until a flush. Newer cached scripts displace a cached one.
     AddScript {
         source: Bytes,
@@ -73,7 +73,7 @@ pub(crate) enum RegistryChange {
 
 /// The line of scheduled backups that a store belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct BackupLine {
+pub struct BackupLine {
     pub(crate) id: u64,
     /// The cluster that wrote this record. After a restore it is the earlier one.
     pub(crate) cluster: u128,
@@ -81,7 +81,7 @@ pub(crate) struct BackupLine {
 
 /// A key that `kvorum undo` has brought back.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct UndoRecord {
+pub struct UndoRecord {
     pub(crate) database: Database,
     pub(crate) key_hash: u64,
     pub(crate) at: Timestamp,

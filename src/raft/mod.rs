@@ -61,7 +61,7 @@ pub use datadir::{Restored, check_files, recover, replay_log, restore};
 pub use error::{AdminError, ClusterError, Failure, ReadError, WriteError};
 pub use node::{Backup, Consistency, Node, Read};
 pub use options::{Cooperative, Lifetimes, Motive, Options, Pause, Restore, YieldPolicy};
-pub(crate) use options::{Extras, UndoWindow, run_long};
+pub(crate) use options::{UndoWindow, run_long};
 pub(crate) use peer::message;
 pub(crate) use peer::message::{StatsReply, StatsRequest, StatsSample};
 pub use peer::transport::{Connection, Incoming, Transport};

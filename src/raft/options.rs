@@ -33,14 +33,24 @@ pub struct Options {
     pub wal_keep_bytes: u64,
     /// The policy for periodic snapshots.
     pub snapshot: SnapshotConfig,
+    /// How far back earlier states can be rebuilt.
+    pub undo_window: UndoWindow,
+    /// Derives the sizes from the machine and the load. `None`: the sizes in these options are fixed.
+    pub sizing: Option<Sizing>,
     /// How the node finds and reaches other members.
     pub peer: PeerConfig,
     /// First settings of a new cluster. An existing cluster keeps its own.
     pub seed: Settings,
+    /// The eviction policy of a new cluster. `None`: that of `seed`.
+    pub policy: Option<Policy>,
+    /// The further settings and the eviction rules of a new cluster.
+    pub registry: Vec<RegistryChange>,
     /// The backup from which a new cluster begins, if any.
     pub restore_from: Option<Restore>,
     /// The only shard of that backup to restore. Without it the shards are merged.
     pub restore_shard: Option<u8>,
+    /// The password that an admin of that backup gets.
+    pub restored_admin: Option<AdminPassword>,
     /// The highest level that this node may use: at most [`Level::LATEST`].
     pub max_level: Level,
     /// Number of entries between two hashes of the state, which members compare.
@@ -51,10 +61,12 @@ pub struct Options {
     pub disk: Arc<dyn Disk>,
     /// Decides when apply pauses for other tasks.
     pub yield_policy: Arc<dyn YieldPolicy>,
+    /// Receives the reason why the start waits for an operator.
+    pub obstacle: Arc<OnceLock<&'static str>>,
 }
 
 impl Options {
-    /// The options of a node without other members. The rest has the defaults of the configuration.
+    /// The options of a node without other members. It has fixed sizes and no undo window.
     pub fn new(data_dir: impl Into<PathBuf>, disk: Arc<dyn Disk>, clock: Arc<dyn Clock>) -> Options {
         Options {
             data_dir: data_dir.into(),
@@ -62,20 +74,31 @@ impl Options {
             wal: wal::Config::default(),
             wal_keep_bytes: MAX_KEEP_BYTES,
             snapshot: SnapshotConfig::default(),
+            undo_window: UndoWindow::default(),
+            sizing: None,
             peer: PeerConfig::default(),
             seed: Settings::default(),
+            policy: None,
+            registry: Vec::new(),
             restore_from: None,
             restore_shard: None,
+            restored_admin: None,
             max_level: Level::LATEST,
             state_hash_every: 4_096,
             clock,
             disk,
             yield_policy: Arc::new(Cooperative),
+            obstacle: Arc::default(),
         }
     }
 
+    /// The sizing in force.
+    pub(super) fn sizing(&self) -> Sizing {
+        self.sizing.unwrap_or_else(|| self.fixed_sizing())
+    }
+
     /// A sizing that keeps all sizes of these options.
-    pub(crate) fn fixed_sizing(&self) -> Sizing {
+    fn fixed_sizing(&self) -> Sizing {
         let configured = Configured {
             segment_bytes: Some(self.wal.segment_bytes),
             cache_bytes: Some(self.wal.cache_bytes as u64),
@@ -89,25 +112,9 @@ impl Options {
     }
 }
 
-/// The options that [`Options`] has no field for.
-#[derive(Clone, Debug)]
-pub(crate) struct Extras {
-    /// The eviction policy of a new cluster.
-    pub(crate) policy: Policy,
-    /// Its further settings and its eviction rules, if it starts at level 6.
-    pub(crate) registry: Vec<RegistryChange>,
-    /// How far back earlier states can be rebuilt.
-    pub(crate) undo_window: UndoWindow,
-    /// It overrides the sizes in the options.
-    pub(crate) sizing: Sizing,
-    /// For a new cluster that begins with a backup.
-    pub(crate) restored_admin: Option<AdminPassword>,
-    /// Receives the reason why the start waits for an operator.
-    pub(crate) obstacle: Arc<OnceLock<&'static str>>,
-}
-
+/// How far back earlier states can be rebuilt.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct UndoWindow {
+pub struct UndoWindow {
     pub(crate) span: Duration,
     /// The limit for its snapshots and log; 0 is none.
     pub(crate) max_bytes: u64,

@@ -24,7 +24,7 @@ mod session;
 mod wire;
 
 pub(crate) use control::REDIS_VERSION;
-pub(crate) use server::{ClusterPort, Extras, Loopback};
+pub(crate) use server::{ClusterPort, Loopback};
 pub use server::{Config, Server, serve_connection};
 pub use session::{ReadUsage, Usage};
 pub use wire::{Parser, Violation};

@@ -26,18 +26,21 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(50);
 pub(crate) struct Failover {
     pub(in crate::service) node: Node,
     pub(in crate::service) config: Config,
-    pub(in crate::service) quorum_timeout: Duration,
 }
 
 impl Failover {
     /// The time until which a Redis command that arrives `now` waits for a failover.
     pub(crate) fn failover_deadline(&self, now: Instant) -> Option<Instant> {
-        now.checked_add(self.quorum_timeout)
+        now.checked_add(self.config.quorum_timeout)
     }
 
     /// Fails with [`Outage::CutOff`] if clients should turn to another node.
     pub(crate) fn check_quorum(&self) -> Result<(), Error> {
-        if self.node.contact().is_lost_for(self.quorum_timeout) { Err(Outage::CutOff.into()) } else { Ok(()) }
+        if self.node.contact().is_lost_for(self.config.quorum_timeout) {
+            Err(Outage::CutOff.into())
+        } else {
+            Ok(())
+        }
     }
 
     /// Whether this node has a live leader now.
@@ -107,7 +110,7 @@ impl Failover {
     }
 
     fn may_wait_for_leader(&self, started: Instant) -> Result<(), Error> {
-        if started.elapsed() < self.quorum_timeout.min(self.config.request_timeout) {
+        if started.elapsed() < self.config.quorum_timeout.min(self.config.request_timeout) {
             return Ok(());
         }
         self.check_quorum().and(Err(Error::NoLeader))

@@ -4,7 +4,7 @@ pub(super) const MIB: u64 = 1 << 20;
 
 /// The place and the configuration of a node. The default has no limits.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Sizing {
+pub struct Sizing {
     /// The memory limit of the control group.
     pub(crate) container_bytes: Option<u64>,
     /// Set if that limit only throttles: the one that kills, or `u64::MAX`.

@@ -76,7 +76,7 @@ pub struct Change {
 
 /// The password that an admin of the backup gets in the new cluster.
 #[derive(Clone, Debug)]
-pub(crate) struct AdminPassword {
+pub struct AdminPassword {
     pub(crate) name: UserName,
     pub(crate) hash: PasswordHash,
 }

@@ -79,7 +79,8 @@ impl Rig {
     /// The same, with the hosts that have served such a read.
     fn local_readers(&self) -> Vec<usize> {
         let read = |at| {
-            let kv = Kv::new(self.node(at)?, Config::default(), None);
+            let kv =
+                Kv::new(self.node(at)?, Config { quorum_timeout: Duration::MAX, ..Config::default() }, None);
             let read = kv.get(&Principal::Anonymous, Get { key: counter(), consistency: Consistency::Lease });
             let value = match read.now_or_never()? {
                 Ok(entry) => String::from_utf8_lossy(&entry.value).parse().expect("a number"),

@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
+use std::time::Duration;
 
 use kvorum::net::Stream;
 use kvorum::service::{Config, Gate, Kv};
@@ -47,7 +48,7 @@ impl Connection {
     pub(crate) fn open(host: &Host) -> Option<Connection> {
         let (node, over) = host.node()?;
         let gate = Arc::new(Gate::new());
-        gate.open(Kv::new(node, Config::default(), None));
+        gate.open(Kv::new(node, Config { quorum_timeout: Duration::MAX, ..Config::default() }, None));
         Some(Connection::through(gate, over))
     }
 

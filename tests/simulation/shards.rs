@@ -102,7 +102,7 @@ impl Shards {
         place.take_if(|(_, over)| over.is_cancelled());
         let service = place.get_or_insert_with(|| {
             let gate = Arc::new(Gate::new());
-            gate.open(Kv::new(node, Config::default(), None));
+            gate.open(Kv::new(node, Config { quorum_timeout: Duration::MAX, ..Config::default() }, None));
             tokio::spawn(Arc::clone(&gate).serve_shards(over.clone().cancelled_owned()));
             (gate, over)
         });

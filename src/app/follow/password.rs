@@ -20,8 +20,8 @@ pub(super) struct FollowedPassword {
 }
 
 impl FollowedPassword {
-    pub(super) fn new(Setup { config, extras, .. }: &Setup) -> Option<FollowedPassword> {
-        let admin = FirstAdmin::configured(config, extras).filter(|_| extras.follows_admin_password)?;
+    pub(super) fn new(Setup { config, .. }: &Setup) -> Option<FollowedPassword> {
+        let admin = FirstAdmin::configured(config).filter(|_| config.follows_admin_password)?;
         Some(FollowedPassword { admin, known: None })
     }
 

@@ -141,8 +141,7 @@ impl RedisServer {
             server.read_threads(&given);
         }
         let loaded = server.load(sources, disk)?;
-        let extras = loaded.extras();
-        if extras.settings_file.is_some() || extras.follows_admin_password {
+        if loaded.config.settings_file.is_some() || loaded.config.follows_admin_password {
             return Err(Error::Invalid(FOLLOWS_FLAGS.to_owned()));
         }
         server.follow(&loaded)?;
@@ -194,14 +193,13 @@ impl RedisServer {
         if is_set("resp.listen") {
             self.endpoints.clear();
         }
-        let seeds = loaded.extras().raft;
         let limits = SettingsChange { voters: None, ..config.seed.into() };
-        self.assignments.extend(limits.assignments(Some(seeds.policy)));
-        let redelivers = seeds.registry.contains(&RegistryChange::Redelivery(true));
+        self.assignments.extend(limits.assignments(Some(config.policy)));
+        let redelivers = config.registry.contains(&RegistryChange::Redelivery(true));
         let announces = [true, false]
             .into_iter()
-            .find(|is_on| seeds.registry.contains(&RegistryChange::announce_cluster(*is_on)));
-        let prefixes = seeds.registry.into_iter().find_map(|change| match change {
+            .find(|is_on| config.registry.contains(&RegistryChange::announce_cluster(*is_on)));
+        let prefixes = config.registry.iter().find_map(|change| match change {
             RegistryChange::RedeliveryPrefixes(prefixes) => Some(prefixes),
             _ => None,
         });
@@ -211,7 +209,7 @@ impl RedisServer {
             }
             Storage::Redelivery => Some((setting, SettingValue::Switch(redelivers))),
             Storage::RedeliveryPrefixes if !loaded.settings.iter().any(|one| is_bundled(&one.origin)) => {
-                Some((setting, SettingValue::Prefixes(prefixes.clone().unwrap_or_default())))
+                Some((setting, SettingValue::Prefixes(prefixes.cloned().unwrap_or_default())))
             }
             _ => None,
         }));

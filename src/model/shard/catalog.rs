@@ -9,7 +9,7 @@ use super::slots::{SlotRange, SlotSet};
 
 /// The number of a shard. A new shard gets the lowest free one.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct ShardId(pub(crate) u8);
+pub struct ShardId(pub(crate) u8);
 
 /// One version of the catalog.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

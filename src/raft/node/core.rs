@@ -21,7 +21,7 @@ use crate::raft::peer::{Guard, LocalIdentity};
 use crate::raft::proposal::Pending;
 use crate::raft::time::ClusterTime;
 use crate::raft::types::{RoleChanges, StoredMembership};
-use crate::raft::{Extras, Failure, OpenError, Options, config};
+use crate::raft::{Failure, OpenError, Options, config};
 use crate::sizing::Load;
 use crate::snapshot::Folder;
 
@@ -69,11 +69,11 @@ impl Core {
         host: &Host,
         (log, folder, recovery): (GroupLog, Folder, Recovery),
         peers: &PeerSetup,
-        &Extras { undo_window, sizing, .. }: &Extras,
     ) -> Result<Core, OpenError> {
         boxed(async move {
             let cluster = host.identity.cluster;
             let Recovery { store, applied, current } = recovery;
+            let sizing = options.sizing();
             let membership = applied.membership.clone();
             let pending = Arc::new(Pending::default());
             let bounds = (options.max_level, options.state_hash_every);
@@ -83,7 +83,7 @@ impl Core {
             replica.feed.resize(sizes.feed_bytes, sizes.unread_feed_bytes);
             replica.removals.fit(sizing.removals_bytes(options.seed.max_bytes));
             let flushes = Arc::clone(&replica.readings.flushes);
-            let retention = Retention::new(folder, log.clone(), undo_window, sizing, flushes);
+            let retention = Retention::new(folder, log.clone(), options.undo_window, sizing, flushes);
             let snapshots = Snapshots::new(retention, cluster, current)
                 .map_err(|error| OpenError::io(host.directory.snapshots(), error))?;
             let roster = roster(options, host, &log, &replica, peers);

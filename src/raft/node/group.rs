@@ -27,6 +27,7 @@ use super::sizer::Sizer;
 use crate::clock::Stopwatch;
 use crate::commands::Batch;
 use crate::model::Level;
+use crate::raft::Options;
 use crate::raft::apply::{LruSample, MemoryLimit, Raft, Replica, Snapshots};
 use crate::raft::cluster::{Members, MembersConfig};
 use crate::raft::commit::Sole;
@@ -36,7 +37,6 @@ use crate::raft::log::{GroupLog, HardState};
 use crate::raft::propose::{Batcher, Forwarder, Write};
 use crate::raft::read::{Contact, LeaderTracker, MAX_LEADER_LEASE, ReadBarrier, ReadLease};
 use crate::raft::time::ClusterTime;
-use crate::raft::{Extras, Options};
 
 /// A node whose log has lacked a committed entry for this long is not ready. By default, a read times out after five seconds.
 const MAX_LOG_LAG: Duration = Duration::from_secs(3);
@@ -96,16 +96,14 @@ impl Group {
         options: &Options,
         host: &Arc<Host>,
         core: Core,
-        extras: Extras,
         (advertise, first_level, peers): (&str, Level, Peers),
     ) -> Group {
         let election = Duration::from_millis(options.raft.election_max_ms);
         let touches = Arc::new(LruSample::default());
-        let sizing = extras.sizing.on_disk(host.wal.disk_bytes());
+        let sizing = options.sizing().on_disk(host.wal.disk_bytes());
         let memory = MemoryLimit::new(Arc::clone(&core.replica), sizing);
         let batcher = Arc::new(Batcher::new(Arc::clone(&touches), host.wal.clone(), memory));
-        let leadership =
-            Leadership::new(&core, host, Arc::clone(&batcher), options.seed, extras, first_level);
+        let leadership = Leadership::new(&core, host, Arc::clone(&batcher), options, first_level);
         let sole = (peers == Peers::None).then(|| Arc::new(core.sole(options)));
         let time_note = core.time_note(host);
         let Core { raft, roles, log, purged, hard_state, replica, snapshots, time, roster, .. } = core;

@@ -14,7 +14,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::core::Core;
 use super::host::Host;
-use crate::model::{Command, Level, Operation, Principal, Settings, Transaction};
+use crate::model::{Command, Level, Operation, Policy, Principal, RegistryChange, Settings, Transaction};
 use crate::raft::apply::{Raft, Replica};
 use crate::raft::cluster::{VoterDisks, elected_term};
 use crate::raft::log::HardState;
@@ -23,7 +23,7 @@ use crate::raft::proposal::WriteOptions;
 use crate::raft::propose::Batcher;
 use crate::raft::time::ClusterTime;
 use crate::raft::types::RoleChanges;
-use crate::raft::{Extras, Failure, WriteError};
+use crate::raft::{Failure, Options, WriteError};
 use crate::system::random_id;
 
 /// After this time without its first entry, a leader tells its followers that it cannot serve.
@@ -48,7 +48,9 @@ pub(super) struct Leadership {
     /// The first settings of a new cluster.
     seed: Settings,
     /// Replaces the eviction policy of `seed`.
-    extras: Extras,
+    policy: Policy,
+    /// The further settings and the eviction rules of a new cluster.
+    registry: Vec<RegistryChange>,
     /// The first level of a new cluster.
     first_level: Level,
     /// Why the last attempt to write the first settings failed; `None` if it did not.
@@ -56,13 +58,12 @@ pub(super) struct Leadership {
 }
 
 impl Leadership {
-    /// `seed` and `first_level` apply to a cluster that has no settings yet.
+    /// The seeds in `options` and `first_level` apply to a cluster that has no settings yet.
     pub(super) fn new(
         core: &Core,
         host: &Host,
         batcher: Arc<Batcher>,
-        seed: Settings,
-        extras: Extras,
+        options: &Options,
         first_level: Level,
     ) -> Leadership {
         Leadership {
@@ -74,8 +75,9 @@ impl Leadership {
             time: Arc::clone(&core.time),
             hard_state: Arc::clone(&core.hard_state),
             roster: core.roster.clone(),
-            seed,
-            extras,
+            seed: options.seed,
+            policy: options.policy.unwrap_or(options.seed.eviction.into()),
+            registry: options.registry.clone(),
             first_level,
             unseeded: watch::Sender::new(None),
         }
@@ -179,8 +181,8 @@ impl Leadership {
             return (self.replica.level() < Level::FLOOR).then(|| raise(Level::FLOOR));
         }
         let mut transaction = raise(self.first_level);
-        let policy = self.extras.policy;
-        let registry = self.extras.registry.iter().map(|change| Operation::Registry(change.clone()).into());
+        let policy = self.policy;
+        let registry = self.registry.iter().map(|change| Operation::Registry(change.clone()).into());
         let changes: Vec<Command> = policy.refinement().into_iter().chain(registry).collect();
         // An entry has the level of the store before it, and a lower level has no encoding for these changes.
         if changes.is_empty() || self.replica.level() >= self.first_level {

@@ -17,12 +17,11 @@ use super::host::Host;
 use super::peer_setup::PeerSetup;
 use super::start::FAILED_START_TIMEOUT;
 use crate::model::ShardId;
-use crate::raft::UndoWindow;
 use crate::raft::bootstrap::Formation;
 use crate::raft::datadir::{Beginning, Claimed, Recovered, claim, recover_node};
 use crate::raft::founder::await_invitation;
 use crate::raft::options::off_runtime;
-use crate::raft::{Extras, Motive, OpenError, Options, Transport};
+use crate::raft::{Motive, OpenError, Options, Transport};
 use crate::wal;
 
 impl Node {
@@ -45,23 +44,6 @@ impl Node {
         options: Options,
         transport: Option<Arc<dyn Transport>>,
     ) -> Result<Node, OpenError> {
-        let extras = Extras {
-            policy: options.seed.eviction.into(),
-            registry: Vec::new(),
-            undo_window: UndoWindow::default(),
-            sizing: options.fixed_sizing(),
-            restored_admin: None,
-            obstacle: Arc::default(),
-        };
-        Node::open_with(options, transport, extras).await
-    }
-
-    /// As [`Node::open_over`], with further options.
-    pub(crate) async fn open_with(
-        options: Options,
-        transport: Option<Arc<dyn Transport>>,
-        extras: Extras,
-    ) -> Result<Node, OpenError> {
         let options = Arc::new(options);
         let mut claimed = blocking(&options, claim).await?;
         if let Some(unclean) = claimed.unclean.take_if(|_| !options.peer.has_others()) {
@@ -69,7 +51,7 @@ impl Node {
         }
         let peers = PeerSetup::listen(&options, &claimed, transport).await?;
         let tasks = peers.tasks.clone();
-        let opened = enter(&options, claimed, peers, extras).await;
+        let opened = enter(&options, claimed, peers).await;
         if opened.is_err() {
             // Frees the address for the next try.
             tasks.stop(Instant::now() + FAILED_START_TIMEOUT).await;
@@ -79,21 +61,16 @@ impl Node {
 }
 
 /// Brings a new node into a cluster, and starts the node.
-async fn enter(
-    options: &Arc<Options>,
-    claimed: Claimed,
-    peers: PeerSetup,
-    extras: Extras,
-) -> Result<Node, OpenError> {
+async fn enter(options: &Arc<Options>, claimed: Claimed, peers: PeerSetup) -> Result<Node, OpenError> {
     let identity = match claimed.known {
         Some(identity) => identity,
-        None => form(options, &claimed, &peers, &extras).await?,
+        None => form(options, &claimed, &peers).await?,
     };
     let recovered = blocking(options, move |options| recover_node(options, claimed, identity)).await?;
     peers.bootstrap.entered(identity.cluster);
     let Recovered { directory, lock, wal, log, folder, recovery } = recovered;
     let host = Arc::new(Host::new(options, identity, (directory, lock), wal, &peers));
-    match Group::start(options, &host, (log, folder, recovery), peers, extras).await {
+    match Group::start(options, &host, (log, folder, recovery), peers).await {
         Ok(group) => Ok(Node { host, group }),
         Err(error) => {
             host.unlock();
@@ -107,18 +84,17 @@ async fn form(
     options: &Arc<Options>,
     claimed: &Claimed,
     peers: &PeerSetup,
-    extras: &Extras,
 ) -> Result<wal::Identity, OpenError> {
     let formation = Formation {
         bootstrap: Arc::clone(&peers.bootstrap),
         secret: Arc::clone(&peers.secret),
         boot: peers.boot,
         transport: peers.transport.clone(),
-        beginning: beginning(options, extras),
+        beginning: beginning(options),
         resolved: Default::default(),
     };
     if must_listen(options, &formation).await? && peers.dispatcher.missed_calls.listen(&options.raft).await {
-        return Ok(await_invitation(&formation, &peers.advertise, &extras.obstacle).await.identity);
+        return Ok(await_invitation(&formation, &peers.advertise, &options.obstacle).await.identity);
     }
     let Some(unclean) = &claimed.unclean else { return Ok(formation.run().await?.identity) };
     let formed = formation.replace(unclean.identity).await;
@@ -141,13 +117,13 @@ async fn must_listen(options: &Options, formation: &Formation) -> Result<bool, O
 }
 
 /// The backup from which a new cluster begins, if one is configured.
-fn beginning(options: &Options, extras: &Extras) -> Option<Beginning> {
+fn beginning(options: &Options) -> Option<Beginning> {
     let what = options.restore_from.clone()?;
     let shard = options.restore_shard.map(ShardId);
     Some(Beginning {
         what,
         shard,
-        admin: extras.restored_admin.clone(),
+        admin: options.restored_admin.clone(),
         wal: options.wal,
         clock: Arc::clone(&options.clock),
     })

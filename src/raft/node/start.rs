@@ -20,7 +20,7 @@ use crate::raft::apply::Raft;
 use crate::raft::commit::Committer;
 use crate::raft::datadir::Recovery;
 use crate::raft::log::GroupLog;
-use crate::raft::{Extras, Failure, OpenError, Options, WriteError};
+use crate::raft::{Failure, OpenError, Options, WriteError};
 use crate::snapshot::Folder;
 
 /// How often a start checks whether its node leads.
@@ -37,10 +37,9 @@ impl Group {
         host: &Arc<Host>,
         recovered: (GroupLog, Folder, Recovery),
         peers: PeerSetup,
-        extras: Extras,
     ) -> Result<Arc<Group>, OpenError> {
         let first_level = host.directory.first_level()?;
-        let core = Core::start(options, host, recovered, &peers, &extras).await?;
+        let core = Core::start(options, host, recovered, &peers).await?;
         let raft = core.raft.clone();
         let others = match core.begin(host, &peers.advertise).await {
             Ok(others) => others,
@@ -49,8 +48,7 @@ impl Group {
                 return Err(error);
             }
         };
-        let group =
-            Arc::new(Group::new(options, host, core, extras, (&peers.advertise, first_level, others)));
+        let group = Arc::new(Group::new(options, host, core, (&peers.advertise, first_level, others)));
         peers.dispatcher.open(group.member_handles());
         group.spawn_tasks();
         group.spawn(

@@ -1,6 +1,7 @@
 //! Settings of the listener for Redis clients.
 
 use std::net::{Ipv4Addr, SocketAddr};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use crate::net::{Limits, Timeouts, TlsFiles};
@@ -32,8 +33,6 @@ pub struct Config {
     pub anonymous_handshake: bool,
     /// The master names in SENTINEL MASTERS. Without any, SENTINEL is disabled.
     pub sentinel_names: Vec<String>,
-    /// A command fails after this time if the node has lost its leader or quorum.
-    pub quorum_timeout: Duration,
     /// Consistency of reads, unless a client sends READONLY.
     pub default_consistency: Consistency,
     /// Most connections at a time.
@@ -44,11 +43,10 @@ pub struct Config {
     pub send_timeout: Duration,
     /// The certificate, if clients are to use TLS.
     pub tls: Option<TlsFiles>,
-}
-
-/// The settings that [`Config`] lacks. That type is public, so a new field would break the programs that build one.
-#[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub(crate) struct Extras {
+    /// The path of a Unix socket to listen at, if any.
+    pub(crate) unix_socket: Option<PathBuf>,
+    /// The permissions of that socket.
+    pub(crate) unix_socket_mode: u16,
     /// Whether a connection is closed in place of the reply UNKNOWN.
     pub(crate) close_on_unknown_outcome: bool,
     /// Whether a follower is a replica for a GLIDE client that connects to all members.
@@ -81,13 +79,22 @@ impl Default for Config {
             cluster_mode: false,
             anonymous_handshake: false,
             sentinel_names: vec!["mymaster".to_owned()],
-            // go-redis sends a command again after three seconds without a reply.
-            quorum_timeout: Duration::from_millis(2_500),
             default_consistency: Consistency::Linearizable,
             max_connections: 10_000,
             idle_timeout: None,
             send_timeout: Duration::from_secs(60),
             tls: None,
+            unix_socket: None,
+            unix_socket_mode: 0o600,
+            close_on_unknown_outcome: false,
+            glide_replicas: false,
+            has_shared_master: false,
+            notifies_by_shard: false,
+            is_protected: false,
+            starts_with_login: false,
+            has_peers: false,
+            is_supervised: false,
+            system_bytes: 0,
         }
     }
 }
@@ -116,9 +123,6 @@ impl Config {
         let range = Duration::from_millis(10)..=Duration::from_secs(86_400);
         if !range.contains(&self.send_timeout) {
             return Err("resp.send_timeout_ms must be from 10 to 86400000".to_owned());
-        }
-        if !range.contains(&self.quorum_timeout) {
-            return Err("resp.quorum_timeout_ms must be from 10 to 86400000".to_owned());
         }
         if self.idle_timeout.is_some_and(|timeout| !range.contains(&timeout)) {
             return Err("resp.idle_timeout_ms must be from 10 to 86400000, or 0 to disable it".to_owned());

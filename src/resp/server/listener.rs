@@ -11,7 +11,7 @@ use futures_util::future::{OptionFuture, join_all};
 use tokio::net::UnixListener;
 
 use super::cluster_port::ClusterPort;
-use super::config::{Config, Extras};
+use super::config::Config;
 use super::failover;
 use super::protocol::Resp;
 use crate::net::{self, Neighbours, Port, Protocol, ProxyProtocol, ServerTls, Stopping, Stream, Watch};
@@ -24,7 +24,6 @@ pub struct Server {
     socket: Option<UnixListener>,
     tls: Option<Arc<ServerTls>>,
     config: Config,
-    extras: Extras,
     usage: ReadUsage,
     neighbours: Neighbours,
     proxies: ProxyProtocol,
@@ -54,7 +53,6 @@ impl Server {
             socket,
             tls,
             config,
-            extras: Extras::default(),
             usage,
             neighbours: Neighbours::default(),
             proxies: ProxyProtocol::default(),
@@ -69,10 +67,6 @@ impl Server {
     /// Lets `proxies` name their clients with the PROXY protocol.
     pub(crate) fn behind(self, proxies: ProxyProtocol) -> Server {
         Server { proxies, ..self }
-    }
-
-    pub(crate) fn with_extras(self, extras: Extras) -> Server {
-        Server { extras, ..self }
     }
 
     /// The address with the real port, also if the configuration has port 0.
@@ -93,10 +87,10 @@ impl Server {
         patience: Duration,
     ) -> (impl Future<Output = ()>, ClusterPort) {
         let address = self.address();
-        let Server { ports, socket, tls, config, extras, usage, neighbours, proxies } = self;
+        let Server { ports, socket, tls, config, usage, neighbours, proxies } = self;
         let ports: Vec<_> = ports.into_iter().map(|port| port.behind(proxies.clone())).collect();
         let dismissal = gate.dismissal();
-        let mut resp = Resp::new(gate, address, &config, extras, neighbours, proxies.clone(), usage);
+        let mut resp = Resp::new(gate, address, &config, neighbours, proxies.clone(), usage);
         resp.has_other_listeners = ports.len() + usize::from(socket.is_some()) > 1;
         let (limits, shared) = (config.limits(), Arc::clone(&resp.shared));
         let watched = Arc::clone(&shared);

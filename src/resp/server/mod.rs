@@ -11,6 +11,5 @@ mod protocol;
 
 pub(crate) use cluster_port::ClusterPort;
 pub use config::Config;
-pub(crate) use config::Extras;
 pub use listener::{Server, serve_connection};
 pub(crate) use loopback::Loopback;

@@ -8,7 +8,7 @@ use std::time::Duration;
 use tokio::io::AsyncWriteExt;
 use tokio::time::timeout;
 
-use super::config::{Config, Extras, FULL};
+use super::config::{Config, FULL};
 use super::connection::Connection;
 use crate::model::{Parameter, Principal};
 use crate::net::{Neighbours, Protocol, ProxyProtocol, Stopping, Stream, Watch};
@@ -35,15 +35,7 @@ impl Resp {
     /// The protocol with default settings, for sessions that no listener has accepted.
     pub(super) fn without_port(gate: Arc<Gate>, usage: ReadUsage) -> Resp {
         let address = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
-        Resp::new(
-            gate,
-            address,
-            &Config::default(),
-            Extras::default(),
-            Neighbours::default(),
-            ProxyProtocol::default(),
-            usage,
-        )
+        Resp::new(gate, address, &Config::default(), Neighbours::default(), ProxyProtocol::default(), usage)
     }
 
     /// The protocol of the plain port.
@@ -51,7 +43,6 @@ impl Resp {
         gate: Arc<Gate>,
         address: SocketAddr,
         config: &Config,
-        extras: Extras,
         neighbours: Neighbours,
         proxies: ProxyProtocol,
         usage: ReadUsage,
@@ -70,15 +61,15 @@ impl Resp {
             cluster_mode: config.cluster_mode,
             anonymous_handshake: config.anonymous_handshake,
             sentinel_names: config.sentinel_names.clone(),
-            closes_on_unknown_outcome: extras.close_on_unknown_outcome,
-            has_glide_replicas: extras.glide_replicas,
-            has_shared_master: extras.has_shared_master,
-            notifies_by_shard: extras.notifies_by_shard,
-            is_protected: extras.is_protected,
-            starts_with_login: extras.starts_with_login,
-            has_peers: extras.has_peers,
-            is_supervised: extras.is_supervised,
-            system_bytes: extras.system_bytes,
+            closes_on_unknown_outcome: config.close_on_unknown_outcome,
+            has_glide_replicas: config.glide_replicas,
+            has_shared_master: config.has_shared_master,
+            notifies_by_shard: config.notifies_by_shard,
+            is_protected: config.is_protected,
+            starts_with_login: config.starts_with_login,
+            has_peers: config.has_peers,
+            is_supervised: config.is_supervised,
+            system_bytes: config.system_bytes,
             master_address,
             consistency: config.default_consistency,
             max_connections: config.max_connections,

@@ -1,7 +1,6 @@
 //! Assembles the parts of the service.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use tokio::time::Instant;
 
@@ -22,7 +21,7 @@ use crate::service::routing::Router;
 use crate::service::shards::{Parcels, Shards};
 use crate::service::stats::{Counters, StatsHistory};
 use crate::service::watch::{Subscriptions, Watches};
-use crate::service::watchers::{WatchConfig, Watchers};
+use crate::service::watchers::Watchers;
 
 /// The key-value service of one node.
 pub struct Kv {
@@ -52,26 +51,15 @@ pub struct Kv {
 impl Kv {
     /// Serves the keys of `node`, and keeps its history in `past`.
     pub fn new(node: Node, config: Config, past: Option<StatsHistory>) -> Kv {
-        Kv::with_options(node, config, past, Duration::MAX, WatchConfig::default())
-    }
-
-    /// As [`Kv::new`], with the settings that the public [`Config`] lacks.
-    pub(crate) fn with_options(
-        node: Node,
-        config: Config,
-        past: Option<StatsHistory>,
-        quorum_timeout: Duration,
-        watch: WatchConfig,
-    ) -> Kv {
         node.set_queue_timeout(config.request_timeout);
-        let keys = Arc::new(keys(&node, config, past.map(Arc::new), quorum_timeout));
+        let keys = Arc::new(keys(&node, config, past.map(Arc::new)));
         let subscriptions = Arc::new(Subscriptions {
             node: node.clone(),
             config,
             access: keys.access.clone(),
             failover: keys.failover.clone(),
             hub: Arc::new(Hub::new(keys.shards.clone())),
-            watchers: Arc::new(Watchers::new(watch)),
+            watchers: Arc::new(Watchers::new(config.watch)),
         });
         Kv {
             accounts: accounts(&keys),
@@ -117,12 +105,12 @@ impl Kv {
 }
 
 /// The path of keys, from the bottom up. The other parts share pieces of it.
-fn keys(node: &Node, config: Config, past: Option<Arc<StatsHistory>>, quorum_timeout: Duration) -> Keys {
+fn keys(node: &Node, config: Config, past: Option<Arc<StatsHistory>>) -> Keys {
     let access = Arc::new(Authorizer { node: node.clone(), config, configured: Default::default() });
     let audit = Arc::new(AuditTrail { access: access.clone(), logins: Arc::default(), past: past.clone() });
     audit.logins.passwords.limit(node.memory().sizing().password_hashes());
-    let failover = Arc::new(Failover { node: node.clone(), config, quorum_timeout });
-    let shards = Arc::new(Shards::new(node.clone(), quorum_timeout));
+    let failover = Arc::new(Failover { node: node.clone(), config });
+    let shards = Arc::new(Shards::new(node.clone(), config.quorum_timeout));
     let counters = Arc::<Counters>::default();
     let executor = Arc::new(Executor {
         node: node.clone(),
