@@ -63,7 +63,11 @@ impl Failure {
     pub(super) fn after_deadline(self) -> Failure {
         match self {
             Failure::Service(
-                error @ (Error::NoLeader | Error::Overloaded | Error::Unavailable(_) | Error::UnknownOutcome),
+                error @ (Error::NoLeader
+                | Error::Overloaded
+                | Error::Unavailable(_)
+                | Error::Outage(_)
+                | Error::UnknownOutcome),
             ) => Failure::Late(error),
             other => other,
         }

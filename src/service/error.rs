@@ -2,7 +2,6 @@
 
 use std::borrow::Cow;
 
-use super::outage::Outage;
 use super::request::Removal;
 use crate::commands::Failure;
 use crate::model::code::Code;
@@ -108,6 +107,9 @@ pub enum Error {
     /// The node cannot serve this now: it starts, stops, or could not answer before the deadline.
     #[error("{0}")]
     Unavailable(&'static str),
+    /// The node cannot serve this until a failover has ended.
+    #[error(transparent)]
+    Outage(#[from] Outage),
     /// Another node that must take part does not answer. The text says which.
     #[error("{0}")]
     Unreachable(String),
@@ -142,6 +144,20 @@ pub enum Error {
     /// Some shards have applied the write, and others may not have. The text names them.
     #[error("{0}")]
     Unconfirmed(String),
+}
+
+/// Why this node cannot serve a request that another node may serve. Nothing was changed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Outage {
+    /// The node has lost its majority as the leader, or has had no leader for the quorum timeout.
+    #[error("this node cannot reach a majority of the cluster")]
+    CutOff,
+    #[error("the node is not accepting writes")]
+    NoWrites,
+    #[error("the node is not serving reads")]
+    NoReads,
+    #[error("the read timed out")]
+    ReadTimeout,
 }
 
 /// An error of a request that did not reach the service. The HTTP listener attaches one to a gRPC call that it rejects.
@@ -192,6 +208,7 @@ impl Error {
             Error::Overloaded => Code::Overloaded,
             Error::UnknownOutcome | Error::Unconfirmed(_) => Code::UnknownOutcome,
             Error::Unavailable(_)
+            | Error::Outage(_)
             | Error::Unreachable(_)
             | Error::Misrouted
             | Error::Moved { .. }
@@ -201,11 +218,6 @@ impl Error {
             Error::Compacted => Code::Compacted,
             Error::WrongType => Code::WrongType,
         }
-    }
-
-    pub(super) fn outage(&self) -> Option<Outage> {
-        let Error::Unavailable(reason) = self else { return None };
-        Outage::ALL.into_iter().find(|outage| std::ptr::eq(outage.sentinel(), *reason))
     }
 
     /// The error of a command or of another shard, which has this code and text. A code whose error needs more than a
@@ -259,12 +271,6 @@ impl Error {
     }
 }
 
-impl From<Outage> for Error {
-    fn from(outage: Outage) -> Error {
-        Error::Unavailable(outage.sentinel())
-    }
-}
-
 impl From<Error> for Failure {
     /// Uses the words on which clients retry (`TRYAGAIN`, `CLUSTERDOWN`, `LOADING`) only if nothing was changed.
     fn from(error: Error) -> Failure {
@@ -280,9 +286,7 @@ impl From<Error> for Failure {
         }
         let word = match error.code() {
             _ if error == Error::WrongPassword => return Failure::WRONG_PASSWORD,
-            _ if error.outage() == Some(Outage::CutOff) || matches!(error, Error::ShardDown(_)) => {
-                "CLUSTERDOWN"
-            }
+            _ if matches!(error, Error::Outage(Outage::CutOff) | Error::ShardDown(_)) => "CLUSTERDOWN",
             _ if error == Error::Misrouted => "TRYAGAIN",
             Code::CrossSlot => return Failure::CROSS_SLOT,
             Code::Unauthenticated => return Failure::NO_LOGIN,
@@ -461,12 +465,12 @@ mod tests {
     }
 
     #[test]
-    fn an_outage_is_not_known_by_its_words() {
-        for outage in Outage::ALL {
-            assert_eq!(Error::from(outage).outage(), Some(outage));
-            assert_eq!(Error::Unavailable(outage.sentinel().to_owned().leak()).outage(), None);
+    fn only_a_node_that_is_cut_off_reports_the_cluster_as_down() {
+        let cut_off = Failure::from(Error::from(Outage::CutOff));
+        assert_eq!(cut_off.text(), "CLUSTERDOWN this node cannot reach a majority of the cluster");
+        for outage in [Outage::NoWrites, Outage::NoReads, Outage::ReadTimeout] {
+            assert_eq!(Failure::from(Error::from(outage)).word(), b"LOADING");
         }
-        assert_eq!(Failure::from(Error::from(Outage::CutOff)).word(), b"CLUSTERDOWN");
     }
 
     /// Goal: an error that becomes a reply on its way to HTTP keeps its code, and never turns into `applied: no`.

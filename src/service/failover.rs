@@ -14,8 +14,7 @@ use tokio::time::{Duration, Instant, sleep, timeout};
 
 use super::config::Config;
 use super::context::Context;
-use super::error::Error;
-use super::outage::Outage;
+use super::error::{Error, Outage};
 use crate::model::limits::MAX_UNCHECKED_DELAY;
 use crate::raft::{Consistency, Node};
 
@@ -51,8 +50,8 @@ impl Failover {
     /// Whether an error only means that this node stops, or that no leader serves the keys now. Nothing was changed.
     pub(crate) fn is_outage(&self, error: &Error) -> bool {
         match error {
-            Error::NoLeader | Error::Misrouted | Error::ShardDown(_) => true,
-            Error::Unavailable(_) => error.outage().is_some() || !self.has_leader(),
+            Error::NoLeader | Error::Outage(_) | Error::Misrouted | Error::ShardDown(_) => true,
+            Error::Unavailable(_) => !self.has_leader(),
             _ => false,
         }
     }

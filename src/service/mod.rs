@@ -37,7 +37,6 @@ mod kv;
 mod logins;
 mod memory;
 mod moves;
-mod outage;
 mod pubsub;
 mod redis_process;
 mod request;

@@ -75,7 +75,8 @@ impl Gate {
         };
         let newer =
             kv.shards.known().filter(|map| map.stored.id == catalog && map.version() > request.version);
-        let is_stopping = matches!(reply, Err(Error::Unavailable(_))) && !kv.node.status().ready;
+        let is_stopping =
+            matches!(reply, Err(Error::Unavailable(_) | Error::Outage(_))) && !kv.node.status().ready;
         let (term, applied_index) = kv.node.writes().tag_base().unwrap_or_default();
         Ok(ShardResponse {
             term,

@@ -15,8 +15,7 @@ use crate::model::{
 use crate::raft::Consistency;
 use crate::raft::message::{EvictionReply, ShardCall, StatusReply, StatusRequest};
 use crate::service::context::Context;
-use crate::service::error::Error;
-use crate::service::outage::Outage;
+use crate::service::error::{Error, Outage};
 
 impl Shards {
     /// The rules of a shard and the totals of its classes, after a read barrier.

@@ -13,8 +13,7 @@ use crate::model::{Catalog, Operation, Outcome, Principal, Shard, Slot, Transact
 use crate::raft::Consistency;
 use crate::raft::message::{CrossingMessage, ShardCall, StatusReply, StatusRequest, Work};
 use crate::service::context::Context;
-use crate::service::error::Error;
-use crate::service::outage::Outage;
+use crate::service::error::{Error, Outage};
 
 /// How often a count checks that an earlier recount or purge has ended.
 const CHECK_INTERVAL: Duration = Duration::from_millis(20);
