@@ -16,7 +16,7 @@ use std::thread::park_timeout;
 use std::time::Duration;
 
 use super::audit::Audit;
-use super::sample::FullSample;
+use super::sample::Sample;
 use super::slow::{Slow, SlowDetails};
 use crate::clock::Stopwatch;
 use crate::disk::{Disk, LockError, Real};
@@ -86,7 +86,7 @@ impl Database {
     }
 
     /// Adds a sample, and writes all entries since the last one. sled's own thread would hide a failed write.
-    pub(super) fn add_sample(&self, sample: &FullSample) -> io::Result<()> {
+    pub(super) fn add_sample(&self, sample: &Sample) -> io::Result<()> {
         fenced(|| self.samples.insert(sample.at.0.to_be_bytes(), sample.encode()))?;
         fenced(|| self.db.flush().map(|_| ()))
     }
@@ -115,12 +115,12 @@ impl Database {
     }
 
     /// The samples from `since` on, and the last one before, oldest first. Skips samples that cannot be read.
-    pub(super) fn samples(&self, since: Timestamp) -> io::Result<Vec<FullSample>> {
+    pub(super) fn samples(&self, since: Timestamp) -> io::Result<Vec<Sample>> {
         let since = since.0.to_be_bytes();
         fenced(|| {
             let before = self.samples.range(..since).next_back();
             let found = before.into_iter().chain(self.samples.range(since..));
-            let samples = found.map(|pair| pair.map(|(at, bytes)| FullSample::decode(time_of(&at)?, &bytes)));
+            let samples = found.map(|pair| pair.map(|(at, bytes)| Sample::decode(time_of(&at)?, &bytes)));
             samples.filter_map(Result::transpose).collect()
         })
     }
@@ -224,10 +224,16 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::history::{FIGURES, Sample};
+    use crate::history::FIGURES;
 
-    fn sample(at: u64) -> FullSample {
-        Sample { at: Timestamp(at), figures: [at; FIGURES.len()], requests: [at; 17], syncs: [at; 17] }.into()
+    fn sample(at: u64) -> Sample {
+        Sample {
+            at: Timestamp(at),
+            figures: [at; FIGURES.len()],
+            requests: [at; 17],
+            syncs: [at; 17],
+            errors: 0,
+        }
     }
 
     fn database() -> (tempfile::TempDir, Database) {
@@ -304,8 +310,7 @@ mod tests {
             let at = 20_000 * DAY_MS + n * 10_000;
             let figures = std::array::from_fn(|figure| n * 7_919 * figure as u64);
             let (requests, syncs) = (std::array::from_fn(|bucket| (n * 1_000) >> bucket), [n; 17]);
-            let sample =
-                FullSample { sample: Sample { at: Timestamp(at), figures, requests, syncs }, errors: n };
+            let sample = Sample { at: Timestamp(at), figures, requests, syncs, errors: n };
             fenced(|| database.samples.insert(at.to_be_bytes(), sample.encode())).expect("added");
             if n % 120 == 0 {
                 database.thin(Timestamp(at)).expect("thinned");

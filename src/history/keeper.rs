@@ -13,7 +13,7 @@ use tokio::sync::oneshot;
 
 use super::audit::Audit;
 use super::database::Database;
-use super::sample::{FullSample, Sample};
+use super::sample::Sample;
 use super::slow::{Slow, SlowDetails};
 use crate::clock::{Clock, Stopwatch};
 use crate::disk::{Disk, is_full};
@@ -30,10 +30,10 @@ const SET_ASIDE: u32 = 2;
 
 /// A task for the keeper.
 enum Note {
-    Sample(Box<FullSample>),
+    Sample(Box<Sample>),
     Slow(Slow, SlowDetails),
     Audit(Audit),
-    Samples(Timestamp, oneshot::Sender<Vec<FullSample>>),
+    Samples(Timestamp, oneshot::Sender<Vec<Sample>>),
     SlowLog(usize, oneshot::Sender<Vec<(Slow, SlowDetails)>>),
     AuditTrail(Timestamp, usize, oneshot::Sender<Vec<Audit>>),
 }
@@ -71,21 +71,12 @@ impl History {
     }
 
     /// Notes a sample. Never waits.
-    pub fn add_sample(&self, sample: Sample) {
-        self.add_full_sample(sample.into());
-    }
-
-    pub(crate) fn add_full_sample(&self, sample: FullSample) {
+    pub(crate) fn add_sample(&self, sample: Sample) {
         self.note(Note::Sample(Box::new(sample)));
     }
 
     /// Notes a request that took long. Never waits.
-    pub fn add_slow(&self, slow: Slow) {
-        self.add_detailed_slow(slow, SlowDetails::default());
-    }
-
-    /// As [`History::add_slow`], with the request's key and client.
-    pub(crate) fn add_detailed_slow(&self, slow: Slow, details: SlowDetails) {
+    pub(crate) fn add_slow(&self, slow: Slow, details: SlowDetails) {
         self.note(Note::Slow(slow, details));
     }
 
@@ -95,23 +86,14 @@ impl History {
     }
 
     /// The samples from `since` on and the last one before, oldest first.
-    pub async fn samples(&self, since: Timestamp) -> Result<Vec<Sample>, Ask> {
-        Ok(self.full_samples(since).await?.into_iter().map(|full| full.sample).collect())
-    }
-
-    pub(crate) async fn full_samples(&self, since: Timestamp) -> Result<Vec<FullSample>, Ask> {
+    pub(crate) async fn samples(&self, since: Timestamp) -> Result<Vec<Sample>, Ask> {
         let (sender, receiver) = oneshot::channel();
         self.note(Note::Samples(since, sender));
         receiver.await.map_err(|_| Ask)
     }
 
-    /// The newest slow requests, newest first.
-    pub async fn slow(&self, most: usize) -> Result<Vec<Slow>, Ask> {
-        Ok(self.detailed_slow(most).await?.into_iter().map(|(slow, _)| slow).collect())
-    }
-
-    /// As [`History::slow`], with keys and clients.
-    pub(crate) async fn detailed_slow(&self, most: usize) -> Result<Vec<(Slow, SlowDetails)>, Ask> {
+    /// The newest slow requests with their keys and clients, newest first.
+    pub(crate) async fn slow(&self, most: usize) -> Result<Vec<(Slow, SlowDetails)>, Ask> {
         let (sender, receiver) = oneshot::channel();
         self.note(Note::SlowLog(most, sender));
         receiver.await.map_err(|_| Ask)

@@ -21,7 +21,6 @@ mod slow;
 pub use audit::Audit;
 pub use config::Config;
 pub use keeper::{Ask, History};
-pub(crate) use sample::FullSample;
 pub use sample::{Durations, FIGURES, Figure, Kind, Sample};
 pub use slow::Slow;
 pub(crate) use slow::SlowDetails;

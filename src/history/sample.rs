@@ -79,28 +79,8 @@ pub struct Sample {
     pub requests: Durations,
     /// Durations of syncs of the log.
     pub syncs: Durations,
-}
-
-/// A [`Sample`] with the figures that the released type has no place for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct FullSample {
-    pub(crate) sample: Sample,
     /// Commands that the node could not serve since its start.
     pub(crate) errors: u64,
-}
-
-impl From<Sample> for FullSample {
-    fn from(sample: Sample) -> FullSample {
-        FullSample { sample, errors: 0 }
-    }
-}
-
-impl std::ops::Deref for FullSample {
-    type Target = Sample;
-
-    fn deref(&self) -> &Sample {
-        &self.sample
-    }
 }
 
 impl Sample {
@@ -108,9 +88,7 @@ impl Sample {
     pub(crate) fn figure(&self, name: &str) -> u64 {
         FIGURES.iter().zip(self.figures).find(|(figure, _)| figure.name == name).map_or(0, |(_, value)| value)
     }
-}
 
-impl FullSample {
     pub(crate) fn encode(&self) -> Vec<u8> {
         let mut bytes = vec![VERSION, FIGURES.len() as u8 + 1];
         let words = self.figures.iter().chain([&self.errors]).chain(&self.requests).chain(&self.syncs);
@@ -119,31 +97,32 @@ impl FullSample {
     }
 
     /// `None` if no version up to this one has written the bytes.
-    pub(crate) fn decode(at: Timestamp, bytes: &[u8]) -> Option<FullSample> {
+    pub(crate) fn decode(at: Timestamp, bytes: &[u8]) -> Option<Sample> {
         let (version, mut rest) = bytes.split_first()?;
         let mut sample = Sample {
             at,
             figures: Default::default(),
             requests: Default::default(),
             syncs: Default::default(),
+            errors: 0,
         };
         match *version {
             VERSION => {
                 let (count, words) = rest.split_first()?;
                 rest = words;
                 let figures = (0..*count).map(|_| take(&mut rest)).collect::<Option<Vec<u64>>>()?;
-                let errors = figures.get(FIGURES.len()).copied().unwrap_or(0);
+                sample.errors = figures.get(FIGURES.len()).copied().unwrap_or(0);
                 sample.figures.iter_mut().zip(figures).for_each(|(figure, word)| *figure = word);
                 for place in sample.requests.iter_mut().chain(&mut sample.syncs) {
                     *place = take(&mut rest)?;
                 }
-                rest.is_empty().then_some(FullSample { sample, errors })
+                rest.is_empty().then_some(sample)
             }
             FIXED => {
                 let (words, []) = rest.as_chunks::<8>() else { return None };
                 let words = words.iter().map(|word| u64::from_le_bytes(*word));
                 sample.figures.iter_mut().zip(words).for_each(|(figure, word)| *figure = word);
-                Some(sample.into())
+                Some(sample)
             }
             _ => None,
         }
@@ -181,23 +160,23 @@ mod tests {
         let mut figures = [0; FIGURES.len()];
         figures.iter_mut().enumerate().for_each(|(n, figure)| *figure = n as u64 * 300);
         let (requests, syncs) = (std::array::from_fn(|n| n as u64), [u64::MAX; DURATION_BOUNDS_US.len() + 1]);
-        let sample = FullSample { sample: Sample { at: Timestamp(7), figures, requests, syncs }, errors: 9 };
+        let sample = Sample { at: Timestamp(7), figures, requests, syncs, errors: 9 };
         let bytes = sample.encode();
         assert_eq!(bytes[..7], [2, 19, 0, 0xac, 2, 0xd8, 4], "golden");
-        assert_eq!(FullSample::decode(sample.at, &bytes), Some(sample));
+        assert_eq!(Sample::decode(sample.at, &bytes), Some(sample));
         for length in 0..bytes.len() {
-            assert_eq!(FullSample::decode(Timestamp(7), &bytes[..length]), None, "cut to {length}");
+            assert_eq!(Sample::decode(Timestamp(7), &bytes[..length]), None, "cut to {length}");
         }
         let without_errors = [&[2, 18][..], &[5; 18], &[6; 34]].concat();
-        let read = FullSample::decode(Timestamp(7), &without_errors).expect("18 figures");
+        let read = Sample::decode(Timestamp(7), &without_errors).expect("18 figures");
         assert_eq!((read.figures, read.errors, read.requests), ([5; 18], 0, [6; 17]));
         let older = [&[1][..], &5_u64.to_le_bytes(), &6_u64.to_le_bytes()].concat();
-        let older = FullSample::decode(Timestamp(7), &older).expect("two figures");
+        let older = Sample::decode(Timestamp(7), &older).expect("two figures");
         assert_eq!((older.figures[1], older.figures[2], older.requests[0]), (6, 0, 0));
         for broken in
             [&[1, 0][..], &[3, 0], &[2, 1, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 1]]
         {
-            assert_eq!(FullSample::decode(Timestamp(7), broken), None, "{broken:?}");
+            assert_eq!(Sample::decode(Timestamp(7), broken), None, "{broken:?}");
         }
     }
 

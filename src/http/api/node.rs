@@ -108,7 +108,7 @@ impl Node {
         limit: Param<Limit<1_000>>,
         coding: Coding,
     ) -> Result<Encoded<SlowBody>, Failure<GetSlow>> {
-        let slow = self.0.kv()?.detailed_slow(&caller.principal, limit.0.0).await?;
+        let slow = self.0.kv()?.slow(&caller.principal, limit.0.0).await?;
         Ok(Encoded(coding, slow.into()))
     }
 

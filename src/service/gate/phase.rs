@@ -12,7 +12,7 @@ use tokio_util::sync::CancellationToken;
 use super::sessions::RedisSessions;
 use crate::boxed::boxed;
 use crate::commands::InfoSource;
-use crate::history::{Durations, FullSample, Sample};
+use crate::history::{Durations, Sample};
 use crate::model::{NodeId, Timestamp};
 use crate::service::caller::Caller;
 use crate::service::client_options::ClientOptions;
@@ -155,7 +155,7 @@ impl Gate {
     pub fn measure(&self) -> Result<Sample, Error> {
         let mut requests = Durations::default();
         self.traffic.lock().iter().for_each(|traffic| traffic.add_durations(&mut requests));
-        self.kv()?.measure(requests)
+        self.kv()?.measure(requests, self.errors_by_code().values().sum())
     }
 
     /// Adds the current figures to the node's history.
@@ -163,7 +163,7 @@ impl Gate {
         if let (Ok(sample), Ok(kv)) = (self.measure(), self.kv())
             && let Some(past) = kv.past()
         {
-            past.note(FullSample { sample, errors: self.errors_by_code().values().sum() });
+            past.note(sample);
         }
     }
 

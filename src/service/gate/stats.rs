@@ -12,7 +12,7 @@ use tokio::time::Instant;
 
 use super::phase::Gate;
 use crate::boxed::join_all;
-use crate::history::{Durations, FIGURES, FullSample, Sample};
+use crate::history::{Durations, FIGURES, Sample};
 use crate::model::{NodeId, Principal, Shard, ShardId, Timestamp};
 use crate::raft::message::{CompactionRequest, HistoryEntry, ShardCall, ShardStats};
 use crate::raft::{StatsReply, StatsRequest, StatsSample};
@@ -65,7 +65,7 @@ pub(crate) struct ClusterStats {
     pub(crate) log: Vec<((ShardId, NodeId), HistoryEntry)>,
     request: StatsRequest,
     /// Oldest first; the last is the current one.
-    samples: BTreeMap<(ShardId, NodeId), Vec<FullSample>>,
+    samples: BTreeMap<(ShardId, NodeId), Vec<Sample>>,
 }
 
 /// The merged [`Point`] of several members.
@@ -91,7 +91,7 @@ impl ClusterStats {
     fn add(&mut self, shard: ShardId, stats: &ShardStats, only: Option<NodeId>) {
         let now = self.now;
         let decode = |sample: &StatsSample| {
-            FullSample::decode(Timestamp(now.0.saturating_sub(sample.age_ms)), &sample.encoded)
+            Sample::decode(Timestamp(now.0.saturating_sub(sample.age_ms)), &sample.encoded)
         };
         self.expiring += stats.expiring;
         for (node, reply) in stats.members.iter().filter(|(node, _)| only.is_none_or(|only| only.0 == **node))
@@ -115,13 +115,13 @@ impl ClusterStats {
     }
 
     /// The current sample of each member that responded.
-    pub(crate) fn current(&self) -> impl Iterator<Item = &FullSample> {
+    pub(crate) fn current(&self) -> impl Iterator<Item = &Sample> {
         self.samples.values().filter_map(|samples| samples.last())
     }
 
     /// The current gauges, and each counter's total since the members started. `None` if no member responded.
     pub(crate) fn totals(&self) -> Option<Point> {
-        let total = |sample: &FullSample| Point {
+        let total = |sample: &Sample| Point {
             at: self.now,
             values: sample.figures.map(|value| value as f64),
             requests: None,
@@ -140,7 +140,7 @@ impl ClusterStats {
 
     /// A point for each step in which a member took a sample, oldest first.
     pub(crate) fn points(&self) -> Vec<ClusterPoint> {
-        let step = |sample: &FullSample| step(&self.request, self.now, sample);
+        let step = |sample: &Sample| step(&self.request, self.now, sample);
         let samples = self.samples.values().flat_map(|samples| samples.iter().skip(1));
         let steps: BTreeSet<u64> = samples.map(step).collect();
         let point_of = |wanted: u64| {
@@ -240,7 +240,7 @@ impl Gate {
 
     async fn local_stats(&self, request: StatsRequest) -> Result<StatsReply, Error> {
         let errors_by_code = self.errors_by_code();
-        let current = FullSample { sample: self.measure()?, errors: errors_by_code.values().sum() };
+        let current = self.measure()?;
         let mut stored = Vec::new();
         if let Some(past) = self.kv()?.past().filter(|_| request.span_ms > 0) {
             // Without its history a node still has current values.
@@ -287,13 +287,13 @@ impl Kv {
 }
 
 /// Keeps the first stored sample, the last of each step, and the current one.
-fn reply(request: StatsRequest, mut samples: Vec<FullSample>, current: FullSample) -> StatsReply {
+fn reply(request: StatsRequest, mut samples: Vec<Sample>, current: Sample) -> StatsReply {
     samples.retain(|sample| sample.at < current.at);
     samples.push(current);
-    let step = |sample: &FullSample| step(&request, current.at, sample);
+    let step = |sample: &Sample| step(&request, current.at, sample);
     let (first, rest) = samples.split_at(1);
-    let kept = rest.chunk_by(|a, b| step(a) == step(b)).filter_map(<[FullSample]>::last);
-    let encode = |sample: &FullSample| StatsSample {
+    let kept = rest.chunk_by(|a, b| step(a) == step(b)).filter_map(<[Sample]>::last);
+    let encode = |sample: &Sample| StatsSample {
         age_ms: current.at.millis_since(sample.at),
         encoded: sample.encode(),
     };
@@ -343,7 +343,7 @@ fn merge(points: impl Iterator<Item = (ShardId, Point)>) -> Option<Point> {
 }
 
 /// Merges one interval of each member. `None` if there is no interval.
-fn point(intervals: &[(ShardId, &FullSample, &FullSample)]) -> Option<ClusterPoint> {
+fn point(intervals: &[(ShardId, &Sample, &Sample)]) -> Option<ClusterPoint> {
     let percentiles = |durations: fn(&Sample) -> &Durations| {
         let counts = |bucket: usize| {
             intervals
@@ -375,13 +375,10 @@ mod tests {
         compaction: None,
     };
 
-    fn sample(at: u64, figures: &[(&str, u64)]) -> FullSample {
+    fn sample(at: u64, figures: &[(&str, u64)]) -> Sample {
         let value = |name| figures.iter().find(|(given, _)| *given == name).map_or(0, |(_, value)| *value);
         let figures = FIGURES.map(|figure| value(figure.name));
-        FullSample {
-            sample: Sample { at: Timestamp(at), figures, requests: [0; 17], syncs: [0; 17] },
-            errors: value("errors"),
-        }
+        Sample { at: Timestamp(at), figures, requests: [0; 17], syncs: [0; 17], errors: value("errors") }
     }
 
     /// A member that has served `rate` GETs a second for `uptime_s`, with samples of these ages in seconds.

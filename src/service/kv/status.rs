@@ -136,9 +136,9 @@ impl Kv {
         self.past.as_deref()
     }
 
-    /// The current figures. `requests` are the durations of answered requests.
-    pub(crate) fn measure(&self, requests: Durations) -> Result<Sample, Error> {
-        Ok(self.past.as_deref().ok_or(NO_HISTORY)?.measure(&self.known_stats(), requests))
+    /// The current figures. `requests` are the durations of answered requests, and `errors` counts the failed ones.
+    pub(crate) fn measure(&self, requests: Durations, errors: u64) -> Result<Sample, Error> {
+        Ok(self.past.as_deref().ok_or(NO_HISTORY)?.measure(&self.known_stats(), requests, errors))
     }
 
     /// The node's figures from `since` on (default: an hour ago), a point each `step_s` seconds.
@@ -152,13 +152,8 @@ impl Kv {
         self.past.as_deref().ok_or(NO_HISTORY)?.series(since, step_s).await
     }
 
-    /// The latest slow requests, newest first.
-    pub async fn slow(&self, principal: &Principal, most: usize) -> Result<Vec<Slow>, Error> {
-        Ok(self.detailed_slow(principal, most).await?.into_iter().map(|(slow, _)| slow).collect())
-    }
-
-    /// As [`Kv::slow`]. Admins also get the key and the client of each request.
-    pub(crate) async fn detailed_slow(
+    /// The latest slow requests, newest first. Admins also get the key and the client of each request.
+    pub(crate) async fn slow(
         &self,
         principal: &Principal,
         most: usize,

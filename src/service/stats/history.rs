@@ -7,7 +7,7 @@ use super::node::Stats;
 use super::percentiles::Percentiles;
 use crate::clock::Clock;
 use crate::commands::Call;
-use crate::history::{Audit, Durations, FIGURES, FullSample, History, Kind, Sample, Slow, SlowDetails};
+use crate::history::{Audit, Durations, FIGURES, History, Kind, Sample, Slow, SlowDetails};
 use crate::model::{Key, Principal, Timestamp};
 use crate::raft::Node;
 use crate::service::context::Context;
@@ -42,13 +42,13 @@ impl StatsHistory {
     }
 
     /// Makes a sample.
-    pub(crate) fn measure(&self, stats: &Stats, requests: Durations) -> Sample {
-        sample(self.clock.wall(), stats, requests)
+    pub(crate) fn measure(&self, stats: &Stats, requests: Durations, errors: u64) -> Sample {
+        sample(self.clock.wall(), stats, requests, errors)
     }
 
     /// Notes figures.
-    pub(crate) fn note(&self, sample: FullSample) {
-        self.history.add_full_sample(sample);
+    pub(crate) fn note(&self, sample: Sample) {
+        self.history.add_sample(sample);
     }
 
     /// Adds an entry to the audit trail.
@@ -85,8 +85,8 @@ impl StatsHistory {
     }
 
     /// The stored samples from `since` on and the last one before, oldest first.
-    pub(crate) async fn samples(&self, since: Timestamp) -> Result<Vec<FullSample>, Error> {
-        self.history.full_samples(since).await.map_err(|_| NO_HISTORY)
+    pub(crate) async fn samples(&self, since: Timestamp) -> Result<Vec<Sample>, Error> {
+        self.history.samples(since).await.map_err(|_| NO_HISTORY)
     }
 
     /// The time by the clock of the samples.
@@ -96,7 +96,7 @@ impl StatsHistory {
 
     /// The latest slow requests, newest first.
     pub(crate) async fn slow(&self, most: usize) -> Result<Vec<(Slow, SlowDetails)>, Error> {
-        self.history.detailed_slow(most).await.map_err(|_| NO_HISTORY)
+        self.history.slow(most).await.map_err(|_| NO_HISTORY)
     }
 }
 
@@ -182,7 +182,7 @@ fn points(samples: &[Sample], since: Timestamp, until: Timestamp, step_ms: u64) 
     points
 }
 
-fn sample(at: Timestamp, stats: &Stats, requests: Durations) -> Sample {
+fn sample(at: Timestamp, stats: &Stats, requests: Durations, errors: u64) -> Sample {
     let operations = stats.operations;
     let others = operations.total() - operations.get - operations.set - operations.delete;
     let figures = [
@@ -205,7 +205,7 @@ fn sample(at: Timestamp, stats: &Stats, requests: Durations) -> Sample {
         stats.node.leader.map_or(0, |leader| leader.0),
         stats.store.max_bytes,
     ];
-    Sample { at, figures, requests, syncs: stats.node.wal.fsync_us.counts }
+    Sample { at, figures, requests, syncs: stats.node.wal.fsync_us.counts, errors }
 }
 
 /// Times a request. When this is dropped, it notes a slow request.
@@ -260,7 +260,7 @@ impl Drop for Timed<'_> {
                 .and_then(|key| Some(Key::new(key.as_bytes().to_vec()).ok()?.in_database(key.database())));
             let details =
                 SlowDetails { key, user, token_label, address: self.context.requester.origin.address };
-            past.history.add_detailed_slow(Slow { at, operation, duration, bytes: self.bytes }, details);
+            past.history.add_slow(Slow { at, operation, duration, bytes: self.bytes }, details);
         }
     }
 }
@@ -274,7 +274,7 @@ mod tests {
     fn sample(at: u64, keys: u64, gets: u64) -> Sample {
         let mut figures = [0; FIGURES.len()];
         (figures[0], figures[2]) = (keys, gets);
-        Sample { at: Timestamp(at), figures, requests: [gets; 17], syncs: [0; 17] }
+        Sample { at: Timestamp(at), figures, requests: [gets; 17], syncs: [0; 17], errors: 0 }
     }
 
     fn seen(points: &[Point]) -> Vec<(u64, f64, f64)> {
