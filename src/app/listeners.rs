@@ -53,8 +53,7 @@ pub(super) async fn listen(setup: &Setup, gate: &Arc<Gate>, tasks: &Tasks) -> Re
     let commands = node_commands(Arc::clone(&loopback));
     if let Some(server) = server {
         let undo = UndoCommand::new(&config.data_dir);
-        let server =
-            server.with_pages(ui::Pages::with_console(Arc::clone(gate), redis, Some(commands), undo));
+        let server = server.with_pages(ui::Pages::endpoint(Arc::clone(gate), redis, Some(commands), undo));
         let http::Config { default_consistency, body_timeout, max_connections, .. } = config.http;
         let grpc = grpc::Config { default_consistency, body_timeout, max_connections };
         let server = server.with_grpc(Grpc::endpoint(gate, &grpc)).behind(config.proxies.clone());
@@ -213,6 +212,6 @@ pub(super) fn administer(
     };
     let (local, stopped, patience) =
         (AdminSocket::new(Arc::clone(gate)), tasks.stopped(), config.shutdown.deadline);
-    tasks.spawn("local", local.serve_with(Some(loopback), listener, config.http.clone(), stopped, patience));
+    tasks.spawn("local", local.serve(loopback, listener, config.http.clone(), stopped, patience));
     Some(name)
 }

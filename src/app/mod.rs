@@ -39,5 +39,4 @@ mod welcome;
 pub(crate) use check::check;
 pub use error::Error;
 pub use reload::Reread;
-pub(crate) use serve::serve_as;
-pub use serve::{maintain, serve};
+pub(crate) use serve::{maintain, serve};

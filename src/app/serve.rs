@@ -36,12 +36,8 @@ const AFTER_FAILURE: Duration = Duration::from_secs(1);
 
 /// Runs a node until a signal ends it. While the configuration says that the node is under maintenance, it does what
 /// [`maintain`] does.
-pub fn serve(loaded: Loaded, reread: Reread) -> Result<(), Error> {
-    serve_as(None, loaded, reread)
-}
-
-/// As [`serve`], perhaps as `redis-server`.
-pub(crate) fn serve_as(redis: Option<RedisServer>, loaded: Loaded, reread: Reread) -> Result<(), Error> {
+/// With `redis`, it runs as `redis-server`.
+pub(crate) fn serve(redis: Option<RedisServer>, loaded: Loaded, reread: Reread) -> Result<(), Error> {
     let loaded = match loaded.config.is_under_maintenance {
         true => match stand_in(&loaded.config, end_of_maintenance(&reread))? {
             Some(changed) => changed,

@@ -31,12 +31,7 @@ pub(crate) struct Listeners {
 }
 
 /// Limits connections, so that the log has files left: a log that cannot open its next segment stops the node.
-pub fn fit(config: Config, files: Option<u64>) -> Config {
-    let listeners = Listeners { has_http: true, has_resp: config.resp.listen.is_some() };
-    fit_listeners(config, files, listeners)
-}
-
-/// As [`fit`]. Each front-end gets half of the spare files, and all that the other does not want.
+/// Each front-end gets half of the spare files, and all that the other does not want.
 pub(crate) fn fit_listeners(mut config: Config, files: Option<u64>, listeners: Listeners) -> Config {
     let Some(files) = files.map(|files| usize::try_from(files).unwrap_or(usize::MAX)) else { return config };
     // If there are very few files, connections get half of them.

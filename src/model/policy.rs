@@ -1,7 +1,8 @@
 //! [`Policy`]: all eviction policies.
 //!
-//! The public [`Eviction`] cannot grow. So a later policy is stored in two parts. The settings have its base, which
-//! allows the same victims in another order. The registry has the policy itself, until the settings get a policy again.
+//! [`Eviction`] is stored and hashed with the settings, so it cannot grow. A policy that it lacks is stored in two parts. The
+//! settings have its base, which allows the same victims in another order. The registry has the policy itself, until the
+//! settings get a policy again.
 
 use super::Eviction;
 

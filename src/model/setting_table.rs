@@ -127,7 +127,7 @@ pub(crate) enum SettingType {
 /// and a change goes to all shards.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Storage {
-    /// A number of the public `Settings`, which cannot grow.
+    /// A number of `Settings`, whose stored form cannot grow.
     Field(fn(&mut SettingsChange) -> &mut Option<u64>),
     Policy,
     Notifications,

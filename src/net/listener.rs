@@ -57,27 +57,22 @@ pub trait Stream: AsyncRead + AsyncWrite + Unpin + Send + Sync + 'static {
     }
 
     /// Whether the client has closed its side, even if bytes are left to read. `None` if only a read can tell.
-    #[doc(hidden)]
     fn has_hung_up(&self) -> Option<bool> {
         None
     }
 
     /// The other end of the socket, which may be a proxy.
-    #[doc(hidden)]
     fn peer(&self) -> Option<SocketAddr> {
         None
     }
 
     /// Holds back the last bytes until the shutdown, so that the client gets both in one packet.
-    #[doc(hidden)]
     fn cork(&self) {}
 
     /// Sets the idle time before the first keepalive. Zero turns them off.
-    #[doc(hidden)]
     fn set_keep_alive(&self, _idle: Duration) {}
 
     /// The next byte, which stays in the stream. `None` if there is none, or if only a read can tell.
-    #[doc(hidden)]
     fn peek_byte(&self) -> Option<u8> {
         None
     }

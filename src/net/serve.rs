@@ -54,7 +54,6 @@ pub trait Protocol: Send + Sync + 'static {
     fn turned_away(&self) {}
 
     /// The idle timeout, if it was changed after the listener started. It also limits the time for a head.
-    #[doc(hidden)]
     fn idle_timeout(&self) -> Option<Duration> {
         None
     }

@@ -55,7 +55,7 @@ pub(crate) use cluster::{Latencies, Latency};
 pub use config::{Config, PeerConfig, SnapshotConfig, TlsFiles};
 pub(crate) use datadir::{
     Created, LastState, Moment, Past, PastError, Rebuilt, Seed, StoppedNode, check_identity, find_backup,
-    is_first_start, original_cluster, recover_shard, restore_shard,
+    is_first_start, original_cluster,
 };
 pub use datadir::{Restored, check_files, recover, replay_log, restore};
 pub use error::{AdminError, ClusterError, Failure, ReadError, WriteError};

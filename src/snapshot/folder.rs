@@ -163,15 +163,11 @@ impl Folder {
     ///
     /// Verifies every snapshot that this process has not read yet. Removes nothing while fewer than `keep`
     /// are valid. Removes damaged ones once they are older than the kept ones.
+    /// It also leaves the snapshots whose indexes are in `spared`.
     ///
     /// # Errors
     /// [`Error::Io`]. The kept snapshots are unchanged in any case.
-    pub fn retain(&self, keep: usize) -> Result<Vec<Found>, Error> {
-        self.retain_with(keep, &[])
-    }
-
-    /// As [`Folder::retain`], and leaves the snapshots with these indexes too.
-    pub(crate) fn retain_with(&self, keep: usize, spared: &[u64]) -> Result<Vec<Found>, Error> {
+    pub fn retain(&self, keep: usize, spared: &[u64]) -> Result<Vec<Found>, Error> {
         let mut kept = Vec::new();
         let mut removed = false;
         for found in self.list()? {

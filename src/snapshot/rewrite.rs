@@ -109,20 +109,11 @@ struct Source {
 impl Rewrite {
     /// Reads and verifies the whole source. Calls `progress` after each block with the number of bytes read
     /// and the total. The backup of several shards becomes one cluster.
+    /// With `only`, it reads just the snapshot of that shard.
     ///
     /// # Errors
     /// [`Error::Corrupt`] with file and offset, [`Error::LevelTooHigh`], [`Error::Io`].
     pub fn survey(
-        disk: &dyn Disk,
-        path: &Path,
-        change: Change,
-        progress: &mut dyn FnMut(u64, u64),
-    ) -> Result<Rewrite, Error> {
-        Rewrite::survey_shard(disk, path, None, change, None, progress)
-    }
-
-    /// As [`Rewrite::survey`]. With `only`, it reads just the snapshot of that shard.
-    pub(crate) fn survey_shard(
         disk: &dyn Disk,
         path: &Path,
         only: Option<ShardId>,

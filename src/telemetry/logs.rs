@@ -92,13 +92,9 @@ struct Started {
     filter: reload::Handle<EnvFilter, Registry>,
 }
 
-/// Starts to write the logs of this process to standard error. A second call changes nothing.
-pub fn start(config: &Config) -> Result<(), String> {
-    start_in(config, None)
-}
-
-/// As [`start`], with a file in place of standard error. It is opened for each line, so it can be rotated.
-pub(crate) fn start_in(config: &Config, file: Option<PathBuf>) -> Result<(), String> {
+/// Starts to write the logs of this process to `file`, or to standard error. The file is opened for each line, so it can be
+/// rotated. A second call changes nothing.
+pub fn start(config: &Config, file: Option<PathBuf>) -> Result<(), String> {
     if let Some(file) = &file {
         append_to(file).map_err(|error| format!("cannot open the log file {}: {error}", file.display()))?;
     }

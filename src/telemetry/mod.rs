@@ -18,6 +18,5 @@ pub mod otlp;
 pub mod trace;
 
 pub(crate) use deployment::Deployment;
-pub(crate) use logs::start_in;
 pub use logs::{Config, Format, set_level, start};
 pub use losses::{Signal, dropped};

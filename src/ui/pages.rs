@@ -89,12 +89,8 @@ const FORM: &str = "application/x-www-form-urlencoded";
 
 impl Pages {
     /// The pages of the node behind `gate`. `redis` is its listener for Redis clients, if it has one.
-    pub fn endpoint(gate: Arc<Gate>, redis: Option<Redis>) -> BoxEndpoint<'static> {
-        Pages::with_console(gate, redis, None, UndoCommand::default())
-    }
-
-    /// As [`Pages::endpoint`], with a console that also runs commands on the node.
-    pub(crate) fn with_console(
+    /// The console runs the commands of the Redis front-end with `node_commands`.
+    pub(crate) fn endpoint(
         gate: Arc<Gate>,
         redis: Option<Redis>,
         node_commands: Option<NodeCommands>,

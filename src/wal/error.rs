@@ -8,7 +8,6 @@ use crate::disk;
 
 /// An error of the log. Cheap to clone: one failure answers many callers.
 #[derive(Debug, Clone, thiserror::Error)]
-#[non_exhaustive]
 pub enum Error {
     /// The disk failed. Inside a segment this poisons the log.
     #[error("{operation} {file}: {source}")]

@@ -178,7 +178,7 @@ pub(crate) fn restore(restore: &Restore) -> Result<Exit, Failure> {
     let what = raft::Restore { file, lifetimes: (*ttl).into(), motive: raft::Motive::Request };
     let what = (&what, shard.map(ShardId));
     let mut progress = Progress::new("restore");
-    let restored = raft::restore_shard(
+    let restored = raft::restore(
         Arc::new(Real),
         &config.data_dir,
         loaded.sized_wal(),
@@ -240,15 +240,10 @@ pub(crate) fn recover(recover: &Recover) -> Result<Exit, Failure> {
     }
     output::show_warnings();
     let mut progress = Progress::new("recover");
-    let recovered = raft::recover_shard(
-        Arc::new(Real),
-        &config.data_dir,
-        loaded.sized_wal(),
-        &SystemClock,
-        &mut |done, of| {
+    let recovered =
+        raft::recover(Arc::new(Real), &config.data_dir, loaded.sized_wal(), &SystemClock, &mut |done, of| {
             progress.at(done, of);
-        },
-    );
+        });
     drop(progress);
     tell(recovered, &config.data_dir, *json)
 }

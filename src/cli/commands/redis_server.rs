@@ -40,7 +40,7 @@ pub(crate) fn run(arguments: &[String]) -> Result<Exit, Failure> {
     let sources = Sources { file, environment: std::env::vars_os().collect(), flags: Vec::new() };
     let (mut server, loaded) = RedisServer::read(arguments, &sources, &Real)
         .map_err(|error| Failure::of(Exit::Configuration, &error))?;
-    telemetry::start_in(&loaded.config.telemetry, server.log_file.clone())
+    telemetry::start(&loaded.config.telemetry, server.log_file.clone())
         .map_err(|reason| Failure::new(Exit::Configuration, reason))?;
     if server.is_daemon {
         return daemonize(arguments).map(|()| Exit::Done).map_err(|error| Failure::of(Exit::Io, &error));
@@ -49,7 +49,7 @@ pub(crate) fn run(arguments: &[String]) -> Result<Exit, Failure> {
     server.renames.clone().install();
     let directives = server.clone();
     let reread = Box::new(move || directives.load(&sources, &Real).map_err(|error| error.to_string()));
-    Ok(logged(app::serve_as(Some(server), loaded, reread), "the node is exiting"))
+    Ok(logged(app::serve(Some(server), loaded, reread), "the node is exiting"))
 }
 
 /// Starts the same server in the background.

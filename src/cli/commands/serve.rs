@@ -10,7 +10,7 @@ use crate::{app, telemetry};
 pub(crate) fn serve(settings: &Settings) -> Result<Exit, Failure> {
     let again = settings.clone();
     let reread: app::Reread = Box::new(move || loaded(&again).map_err(|failure| failure.message));
-    run(settings, "the node is exiting", |loaded| app::serve(loaded, reread))
+    run(settings, "the node is exiting", |loaded| app::serve(None, loaded, reread))
 }
 
 /// Keeps the process alive without a node, so that others can work in the data directory.
@@ -24,7 +24,8 @@ fn run(
     work: impl FnOnce(Loaded) -> Result<(), app::Error>,
 ) -> Result<Exit, Failure> {
     let loaded = loaded(settings)?;
-    telemetry::start(&loaded.config.telemetry).map_err(|reason| Failure::new(Exit::Configuration, reason))?;
+    telemetry::start(&loaded.config.telemetry, None)
+        .map_err(|reason| Failure::new(Exit::Configuration, reason))?;
     Ok(logged(work(loaded), ends))
 }
 

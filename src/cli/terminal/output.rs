@@ -245,7 +245,7 @@ pub(crate) fn offer(bytes: &[u8]) -> Result<bool, Failure> {
 /// Prints logged warnings to standard error, for commands that read files as the server does.
 pub(crate) fn show_warnings() {
     let config = telemetry::Config { level: "off,kvorum=warn".to_owned(), format: telemetry::Format::Text };
-    telemetry::start(&config).expect("the level is valid");
+    telemetry::start(&config, None).expect("the level is valid");
 }
 
 #[cfg(test)]

@@ -17,7 +17,6 @@ const SHORT_TIME: Duration = Duration::from_millis(500);
 
 /// Settings of scripts. Those of the leader apply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ScriptConfig {
     /// Maximum time of a script, or of all scripts of a transaction.
     pub max_time: Duration,

@@ -50,7 +50,7 @@ impl Accounts {
     ) -> Result<LoggedIn, Failure<Login>> {
         let kv = self.0.kv()?;
         let login = login.read(&self.0.bodies.of_logins()).await?;
-        let (change, me) = kv.accounts.login_with_view(&caller.origin, login.into()).await?;
+        let (change, me) = kv.accounts.login(&caller.origin, login.into()).await?;
         Ok(LoggedIn(change, Encoded(coding, MeBody::from(me))))
     }
 

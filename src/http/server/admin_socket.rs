@@ -33,20 +33,10 @@ impl AdminSocket {
     }
 
     /// Answers until `stop` ends; then finishes what is under way for at most `patience`.
-    pub async fn serve(
+    /// `redis` is the protocol for Redis clients.
+    pub(crate) async fn serve(
         self,
-        listener: UnixListener,
-        config: Config,
-        stop: impl Future<Output = ()>,
-        patience: Duration,
-    ) {
-        self.serve_with(None::<Http<Router>>, listener, config, stop, patience).await;
-    }
-
-    /// As [`AdminSocket::serve`], with a protocol for Redis clients.
-    pub(crate) async fn serve_with(
-        self,
-        redis: Option<impl Protocol>,
+        redis: impl Protocol,
         listener: UnixListener,
         config: Config,
         stop: impl Future<Output = ()>,
@@ -63,7 +53,7 @@ impl AdminSocket {
 /// Chooses the protocol of a connection by its first byte.
 struct Both<H, R> {
     http: H,
-    redis: Option<R>,
+    redis: R,
 }
 
 impl<H: Protocol, R: Protocol> Protocol for Both<H, R> {
@@ -80,10 +70,8 @@ impl<H: Protocol, R: Protocol> Protocol for Both<H, R> {
             () = watch.ended() => return,
             () = stopping.begun() => return,
         }
-        match &self.redis {
-            Some(redis) if stream.peek_byte() == Some(b'*') => {
-                redis.converse(stream, remote, watch, stopping).await
-            }
+        match stream.peek_byte() {
+            Some(b'*') => self.redis.converse(stream, remote, watch, stopping).await,
             _ => self.http.converse(stream, remote, watch, stopping).await,
         }
     }

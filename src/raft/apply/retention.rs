@@ -118,7 +118,7 @@ impl Retention {
         };
         let window = choose(&bases, self.window.span, |chosen| fits(&with_held(chosen), sizing.undo_bytes()));
         let spared: Vec<u64> = with_held(&window).iter().map(|base| base.index).collect();
-        let newest = self.folder.retain_with(NEWEST, &spared)?;
+        let newest = self.folder.retain(NEWEST, &spared)?;
         self.refresh()?;
         Ok(Kept { fallback: newest.get(1).map(|found| found.last_log.index), undo: spared.first().copied() })
     }
@@ -138,7 +138,7 @@ impl Retention {
         self.refresh()?;
         let spared: Vec<u64> =
             self.snapshots.lock().iter().map(|base| base.index).filter(|at| *at >= index).collect();
-        self.folder.retain_with(1, &spared).and_then(|_| self.refresh())
+        self.folder.retain(1, &spared).and_then(|_| self.refresh())
     }
 
     fn refresh(&self) -> Result<(), Error> {

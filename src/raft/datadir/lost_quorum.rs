@@ -46,17 +46,6 @@ pub fn recover(
     wal: wal::Config,
     clock: &dyn Clock,
     progress: &mut dyn FnMut(u64, u64),
-) -> Result<Restored, OpenError> {
-    Ok(recover_shard(disk, data_dir, wal, clock, progress)?.0)
-}
-
-/// As [`recover`], and reports whether the new cluster is a shard.
-pub(crate) fn recover_shard(
-    disk: Arc<dyn Disk>,
-    data_dir: &Path,
-    wal: wal::Config,
-    clock: &dyn Clock,
-    progress: &mut dyn FnMut(u64, u64),
 ) -> Result<Created, OpenError> {
     let directory = Directory::new(disk, data_dir);
     let _lock = directory.lock()?;
@@ -114,7 +103,7 @@ fn clean_up(directory: &Directory) -> Result<(), OpenError> {
 fn drop_older_snapshots(directory: &Directory) -> Result<bool, OpenError> {
     let folder = Folder::for_reading(Arc::clone(directory.disk()), &directory.snapshots());
     let before = folder.list()?.len();
-    folder.retain(1)?;
+    folder.retain(1, &[])?;
     let snapshots = before - folder.list()?.len();
     if snapshots > 0 {
         tracing::warn!(

@@ -17,12 +17,11 @@ mod time_note;
 
 pub(crate) use last_state::LastState;
 pub use lost_quorum::recover;
-pub(crate) use lost_quorum::recover_shard;
 pub use past::replay_log;
 pub(crate) use past::{Moment, Past, PastError, Rebuilt, flushes_in};
 pub use recovery::check_files;
 pub(crate) use recovery::{Claimed, Recovered, Recovery, check_identity, claim, recover_node};
-pub(crate) use restore::{Beginning, Created, find_backup, original_cluster, restore_shard};
+pub(crate) use restore::{Beginning, Created, find_backup, original_cluster};
 pub use restore::{Restored, restore};
 pub(crate) use stopped::{Seed, StoppedNode, is_first_start};
 pub(crate) use time_note::{TimeNote, noted, noted_offset};

@@ -58,29 +58,17 @@ pub struct Restored {
 }
 
 /// A new cluster, and its id as a shard if it must be readmitted.
-pub(crate) type Created = (Restored, Option<ShardId>);
+pub type Created = (Restored, Option<ShardId>);
 
 /// Turns `data_dir`, which must be empty or missing, into the sole voter of a new cluster with the content of
-/// a backup. The shards in a backup are merged. Calls `progress` now and then with the amount that is done and
-/// the total.
+/// a backup. With a shard, it restores only that one; otherwise the shards are merged. Calls `progress` now and
+/// then with the amount that is done and the total.
 ///
 /// # Errors
 /// [`OpenError::NotEmpty`] and [`OpenError::Locked`] for the directory, [`OpenError::Damaged`] and
 /// [`OpenError::LevelTooHigh`] for the backup. After these the directory holds at most a lock. After any
 /// other error it starts as it did before, and the restore can be repeated.
 pub fn restore(
-    disk: Arc<dyn Disk>,
-    data_dir: &Path,
-    wal: wal::Config,
-    clock: &dyn Clock,
-    what: &Restore,
-    progress: &mut dyn FnMut(u64, u64),
-) -> Result<Restored, OpenError> {
-    Ok(restore_shard(disk, data_dir, wal, clock, (what, None), progress)?.0)
-}
-
-/// As [`restore`]. With a shard, it restores only that one.
-pub(crate) fn restore_shard(
     disk: Arc<dyn Disk>,
     data_dir: &Path,
     wal: wal::Config,
@@ -218,9 +206,8 @@ pub(super) fn create(
     let at = if let Motive::RedisFiles { at, .. } = what.motive { at } else { clock.wall() };
     let change = Change { hash_seed: random_id(), at, deadlines };
     let disk = directory.disk();
-    let mut rewrite = Rewrite::survey_shard(&**disk, &what.file, shard, change, admin, &mut |done, of| {
-        progress(done, 2 * of)
-    })?;
+    let mut rewrite =
+        Rewrite::survey(&**disk, &what.file, shard, change, admin, &mut |done, of| progress(done, 2 * of))?;
     let was_marked = directory.is_being_restored()?;
     let written = write_node(directory, &mut rewrite, wal, founders, progress);
     if written.is_err() && !directory.has_node().unwrap_or(true) {

@@ -112,7 +112,6 @@ impl Server {
 }
 
 /// Serves one connection with the default settings and no listener. The simulation has no sockets.
-#[doc(hidden)]
 pub async fn serve_connection(stream: impl Stream, gate: Arc<Gate>) {
     let resp = Resp::without_port(gate, Box::new(Usage::default));
     resp.converse(stream, None, Arc::new(Watch::new(Arc::default())), Stopping::default()).await;

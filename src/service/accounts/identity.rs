@@ -131,7 +131,7 @@ impl Accounts {
     /// Identifies a Redis client by name and password, or by a token in place of the password. A token needs no name.
     ///
     /// # Errors
-    /// As [`Accounts::login_with_view`].
+    /// As [`Accounts::login`].
     pub(crate) async fn authenticate(
         &self,
         origin: &Origin,

@@ -92,7 +92,7 @@ impl Accounts {
     }
 
     /// Begins a session, and returns it with its user. A wrong name is a wrong password too.
-    pub(crate) async fn login_with_view(
+    pub(crate) async fn login(
         &self,
         origin: &Origin,
         shown: Credentials,

@@ -99,7 +99,7 @@ impl Kv {
     /// # Errors
     /// [`Error::WrongPassword`] for a wrong name too; [`Error::RateLimited`] after several failures.
     pub async fn login(&self, origin: &Origin, shown: Credentials) -> Result<SessionChange, Error> {
-        Ok(self.accounts.login_with_view(origin, shown).await?.0)
+        Ok(self.accounts.login(origin, shown).await?.0)
     }
 
     /// Makes an account and logs in. The first one is an admin.

@@ -6,28 +6,35 @@ use crate::service::error::Error;
 use crate::service::moves::AddOptions;
 
 /// A change of the shards.
-#[doc(hidden)]
 #[derive(Clone, Debug)]
 pub enum Reshard {
+    /// Adds the shard of the node at this peer address.
     Add(String),
+    /// Spreads the hash slots evenly.
     Rebalance,
+    /// Moves all hash slots away from this shard, and removes it.
     Remove(u8),
 }
 
 /// The steps of a move, as its source or its target has applied them.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MoveStep {
+    /// The catalog has the move, and this shard has taken no step yet.
     Planned,
+    /// The target has begun, and has no keys yet.
     Begun,
+    /// The target receives the keys.
     Copying,
+    /// The source serves the hash slots no more.
     Frozen,
+    /// The target owns them.
     Committed,
+    /// The source has given them up.
     Released,
 }
 
 impl Kv {
-    #[doc(hidden)]
+    /// Starts a change of the shards, with the rights of the node.
     pub async fn reshard(&self, change: &Reshard) -> Result<(), Error> {
         let caller = Principal::Node.into();
         match change {
@@ -42,7 +49,6 @@ impl Kv {
     }
 
     /// Keeps the keys with a prefix together, or spreads them.
-    #[doc(hidden)]
     pub async fn place_prefix(&self, prefix: String, is_together: bool) -> Result<(), Error> {
         let scope = KeyScope { database: None, prefix: prefix.into() };
         self.resharding
@@ -52,7 +58,6 @@ impl Kv {
     }
 
     /// The source and the target of the running move, and its step in this node's state.
-    #[doc(hidden)]
     pub fn move_step(&self) -> Option<(u8, u8, MoveStep)> {
         let state = self.node.shard()?;
         let running = state.catalog.moves.first()?;

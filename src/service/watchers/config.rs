@@ -4,7 +4,6 @@ use crate::sizing::MAX_FEED_BYTES;
 
 /// Settings of watches.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct WatchConfig {
     /// Bytes of recent events that a node keeps for watchers that lag or resume.
     pub buffer_bytes: u64,

@@ -12,6 +12,7 @@ const SEEDS: u64 = 4;
 
 pub(super) fn recover_on(disk: &Faulty) -> Result<Restored, OpenError> {
     recover(Arc::new(disk.clone()), data_dir(), log(), clock().as_ref(), &mut |_, _| {})
+        .map(|(restored, _)| restored)
 }
 
 /// A disk with a stopped node whose log and snapshot hold ten keys, five each.

@@ -231,7 +231,7 @@ fn the_backup_stays_as_it_is() {
             data_dir(),
             log(),
             &*clock(),
-            &what(Lifetimes::Deadline),
+            (&what(Lifetimes::Deadline), None),
             &mut |done, of| told.push((done, of)),
         );
         done.expect("restored");

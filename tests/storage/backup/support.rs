@@ -151,7 +151,8 @@ pub(crate) fn restore_on(
     clock: &ManualClock,
     lifetimes: Lifetimes,
 ) -> Result<Restored, OpenError> {
-    restore(Arc::new(disk.clone()), data_dir(), log(), clock, &what(lifetimes), &mut |_, _| {})
+    restore(Arc::new(disk.clone()), data_dir(), log(), clock, (&what(lifetimes), None), &mut |_, _| {})
+        .map(|(restored, _)| restored)
 }
 
 /// Loads the bytes of a file as a snapshot of this cluster.

@@ -78,7 +78,7 @@ fn another_cluster_has_users_and_tokens_but_no_sessions() {
     let globals = store.begin_cut(BUDGET).unwrap();
     let built = build(&RwLock::new(store), globals, meta(9), &folder, &Progress::default()).unwrap();
     let change = Change { hash_seed: 5, at: Timestamp(0), deadlines: Deadlines::Kept };
-    let rewrite = Rewrite::survey(&disk, &built.path, change, &mut |_, _| {}).unwrap();
+    let rewrite = Rewrite::survey(&disk, &built.path, None, change, None, &mut |_, _| {}).unwrap();
     let other = Faulty::new();
     let new_folder = open(&other);
     let membership = (CLUSTER, b"one voter".as_slice().into());

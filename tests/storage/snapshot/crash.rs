@@ -26,7 +26,7 @@ fn workload(disk: &Faulty) -> (Vec<State>, Option<State>) {
             return (completed, Some(state));
         }
         completed.push(state);
-        if folder.retain(2).is_err() {
+        if folder.retain(2, &[]).is_err() {
             break;
         }
     }

@@ -139,9 +139,9 @@ fn a_damaged_newest_snapshot_falls_back_to_the_older_one() {
     assert_eq!(loaded.damaged.len(), 1);
     assert_names(&loaded.damaged[0], &path_of(20), 250, "the newest");
 
-    let kept = open(&disk).retain(2).unwrap();
+    let kept = open(&disk).retain(2, &[]).unwrap();
     assert_eq!(kept.len(), 1, "only the older one is valid");
-    let kept = open(&disk).retain(1).unwrap();
+    let kept = open(&disk).retain(1, &[]).unwrap();
     assert_eq!(kept[0].path, path_of(10), "the newest valid one is kept, whatever stands above it");
     assert!(disk.content(&path_of(10)).is_some());
 
@@ -187,7 +187,7 @@ fn a_snapshot_under_a_wrong_name_is_refused() {
     disk.put(&path_of(21), &small_snapshot());
     let Err(Error::NoneValid(errors)) = folder.load_newest(CLUSTER) else { panic!("its own index is 20") };
     assert_names(&errors[0], &path_of(21), 0, "wrong name");
-    assert!(folder.retain(1).unwrap().is_empty());
+    assert!(folder.retain(1, &[]).unwrap().is_empty());
 }
 
 /// Goal: a received snapshot is accepted only if it is complete, undamaged and of this cluster.

@@ -227,7 +227,7 @@ fn the_folder_lists_snapshots_newest_first_and_clears_away_leftovers() {
     assert_eq!(found.iter().map(|found| found.last_log.index).collect::<Vec<_>>(), [0x100, 0x20, 0x9]);
     assert_eq!(found[0].path, path_of(0x100));
     assert_eq!(found[0].last_log, log_id(0x100));
-    let kept = folder.retain(2).unwrap();
+    let kept = folder.retain(2, &[]).unwrap();
     assert_eq!(kept, found[..2]);
     let paths: Vec<PathBuf> = names(&disk).iter().map(|name| dir().join(name)).collect();
     assert_eq!(paths, [path_of(0x20), path_of(0x100), dir().join("README")]);
