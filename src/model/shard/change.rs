@@ -140,6 +140,18 @@ pub(crate) enum Imported {
     Unpack,
 }
 
+impl ShardChange {
+    /// About its size in the log.
+    pub(crate) fn size(&self) -> usize {
+        match &*self.0 {
+            Operation::Chunk { imports, .. } => imports.iter().map(Import::size).sum(),
+            Operation::Accounts(copy) => (copy.users.len() + copy.credentials.len()) * ACCOUNT_BYTES,
+            Operation::Registry(change) => change.size(),
+            _ => 0,
+        }
+    }
+}
+
 impl fmt::Debug for ShardChange {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "ShardChange({} bytes)", self.size())
