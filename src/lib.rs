@@ -7,8 +7,8 @@
 //! A module imports only from the layers below it. `tests/architecture` enforces this.
 
 mod allocator;
-pub mod app;
-pub mod auth;
+mod app;
+mod auth;
 mod bench;
 mod boxed;
 mod bucket;
@@ -22,7 +22,7 @@ mod directory;
 pub mod disk;
 pub mod docs;
 mod grpc;
-pub mod history;
+mod history;
 pub mod http;
 mod http_client;
 mod import;
@@ -42,7 +42,7 @@ pub mod store;
 mod system;
 pub mod telemetry;
 mod text;
-pub mod ui;
+mod ui;
 pub mod wal;
 
 #[cfg(replay)]

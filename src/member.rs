@@ -10,12 +10,12 @@ const MAX_HOST_BYTES: usize = 253;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Member {
     /// Random and constant for the life of its data directory.
-    pub incarnation: u128,
+    pub(crate) incarnation: u128,
     /// The address at which peers reach it; empty if it is alone and listens to no peer. openraft clones the record
     /// for each heartbeat and commit.
-    pub advertise: Arc<str>,
+    pub(crate) advertise: Arc<str>,
     /// Whether it never votes: a read replica.
-    pub learner: bool,
+    pub(crate) learner: bool,
 }
 
 /// The text form of an id: 32 hexadecimal digits.
@@ -28,7 +28,7 @@ pub(crate) fn hex(id: u128) -> String {
 ///
 /// # Errors
 /// The fault of `text`, as the end of a sentence that begins with it.
-pub fn check_address(text: &str) -> Result<(), &'static str> {
+pub(crate) fn check_address(text: &str) -> Result<(), &'static str> {
     if text.contains("://") {
         return Err("is a URL; expected host:port, such as kvorum-0:7000");
     }

@@ -28,7 +28,7 @@ impl Default for Config {
 
 impl Config {
     /// Checks the settings.
-    pub fn validate(&self) -> Result<(), String> {
+    pub(crate) fn validate(&self) -> Result<(), String> {
         if self.deadline < Duration::from_millis(100) {
             return Err("shutdown.deadline_ms must be at least 100".to_owned());
         }
@@ -136,7 +136,7 @@ impl Signals {
     }
 
     /// Waits for a signal that is not a repetition of the last one.
-    pub async fn another(&mut self) -> &'static str {
+    pub(crate) async fn another(&mut self) -> &'static str {
         let told = Instant::now();
         loop {
             let signal = self.next().await;

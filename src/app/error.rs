@@ -6,7 +6,7 @@ use crate::raft::{Failure, OpenError};
 
 /// Why a node ended, other than by one signal.
 #[derive(Debug, thiserror::Error)]
-pub enum Error {
+pub(crate) enum Error {
     /// The system refused something that a process needs.
     #[error("a system call failed")]
     System(#[from] std::io::Error),

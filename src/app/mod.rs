@@ -37,6 +37,6 @@ mod warnings;
 mod welcome;
 
 pub(crate) use check::check;
-pub use error::Error;
-pub use reload::Reread;
+pub(crate) use error::Error;
+pub(crate) use reload::Reread;
 pub(crate) use serve::{maintain, serve};

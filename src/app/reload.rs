@@ -17,7 +17,7 @@ const LOG_LEVEL: &str = "log.level";
 const MAINTENANCE_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Reads the configuration again. Its error is a text for the log.
-pub type Reread = Box<dyn Fn() -> Result<Loaded, String> + Send + Sync>;
+pub(crate) type Reread = Box<dyn Fn() -> Result<Loaded, String> + Send + Sync>;
 
 /// Reads the configuration again at each SIGHUP. Secrets and certificates need none: they are read again each second.
 pub(super) async fn follow_hang_ups(

@@ -73,7 +73,7 @@ fn builder(name: &'static str, workers: usize) -> Builder {
 
 /// Answers probes until a signal ends it: the process lives, but is not ready. It leaves the data directory alone, so
 /// others may work there.
-pub fn maintain(config: &Config) -> Result<(), Error> {
+pub(crate) fn maintain(config: &Config) -> Result<(), Error> {
     stand_in(config, std::future::pending::<()>()).map(drop)
 }
 

@@ -5,7 +5,7 @@ use std::fmt;
 /// A secret, such as a typed password or the text of a token. `Debug` does not print it, so a type that holds one
 /// can derive `Debug`.
 #[derive(Clone, Default)]
-pub struct Hidden<T>(pub T);
+pub(crate) struct Hidden<T>(pub(crate) T);
 
 impl<T> fmt::Debug for Hidden<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -16,6 +16,6 @@ mod hidden;
 mod password;
 mod secret;
 
-pub use hidden::Hidden;
-pub use password::{Password, PasswordError};
-pub use secret::{Presented, Secret};
+pub(crate) use hidden::Hidden;
+pub(crate) use password::Password;
+pub(crate) use secret::{Presented, Secret};

@@ -33,11 +33,11 @@ const BYTE_ORDER_MARK: char = '\u{feff}';
 
 /// A typed password.
 #[derive(Debug)]
-pub struct Password(Hidden<String>);
+pub(crate) struct Password(Hidden<String>);
 
 /// Why a text is no password.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum PasswordError {
+pub(crate) enum PasswordError {
     /// Fewer than 8 characters.
     #[error("a password must have at least {MIN_CHARS} characters")]
     TooShort,
@@ -48,12 +48,12 @@ pub enum PasswordError {
 
 impl Password {
     /// A password to be set.
-    pub fn new(text: Hidden<String>) -> Result<Password, PasswordError> {
+    pub(crate) fn new(text: Hidden<String>) -> Result<Password, PasswordError> {
         if text.0.chars().count() < MIN_CHARS { Err(PasswordError::TooShort) } else { Password::shown(text) }
     }
 
     /// A password to compare with a hash. It may be too short to be set today.
-    pub fn shown(text: Hidden<String>) -> Result<Password, PasswordError> {
+    pub(crate) fn shown(text: Hidden<String>) -> Result<Password, PasswordError> {
         if text.0.len() > MAX_BYTES { Err(PasswordError::TooLong) } else { Ok(Password(text)) }
     }
 
@@ -88,12 +88,12 @@ impl Password {
     }
 
     /// The bytes, to recognise it by a keyed hash.
-    pub fn as_bytes(&self) -> &[u8] {
+    pub(crate) fn as_bytes(&self) -> &[u8] {
         self.0.0.as_bytes()
     }
 
     /// The hash to store. Slow: see the module.
-    pub fn hash(&self) -> PasswordHash {
+    pub(crate) fn hash(&self) -> PasswordHash {
         // NFD stays as typed, so that members of a version that compares bytes accept it too.
         let typed = &self.0.0;
         let text = if is_nfd(typed) { typed.clone() } else { typed.nfc().collect() };
@@ -103,7 +103,7 @@ impl Password {
     }
 
     /// Whether the password matches `kept`. Takes as long without a hash, so that nobody learns who has an account.
-    pub fn is(&self, kept: Option<&PasswordHash>) -> bool {
+    pub(crate) fn is(&self, kept: Option<&PasswordHash>) -> bool {
         let text = kept.map_or(NOBODYS, PasswordHash::as_str);
         if let Some(digests) = text.strip_prefix(IN_MEMORY) {
             let own = self.digest();

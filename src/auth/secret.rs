@@ -19,39 +19,39 @@ const PREFIX: &str = "kvorum_";
 
 /// 256 random bits.
 #[derive(Debug)]
-pub struct Secret(Hidden<[u8; 32]>);
+pub(crate) struct Secret(Hidden<[u8; 32]>);
 
 impl Secret {
     /// A secret from the system's random numbers.
-    pub fn random() -> Secret {
+    pub(crate) fn random() -> Secret {
         let mut bytes = [0; 32];
         getrandom::fill(&mut bytes).expect("the system has random bytes");
         Secret(Hidden(bytes))
     }
 
     /// The hash to store.
-    pub fn hash(&self) -> SecretHash {
+    pub(crate) fn hash(&self) -> SecretHash {
         SecretHash(Sha256::digest(self.0.0).into())
     }
 
     /// Whether the secret matches `kept`.
-    pub fn is(&self, kept: &SecretHash) -> bool {
+    pub(crate) fn is(&self, kept: &SecretHash) -> bool {
         self.hash().0.ct_eq(&kept.0).into()
     }
 
     /// The text that the holder sends, with the number of the credential.
-    pub fn text(&self, credential: CredentialId) -> Hidden<String> {
+    pub(crate) fn text(&self, credential: CredentialId) -> Hidden<String> {
         Hidden(format!("{PREFIX}{credential}_{}", URL_SAFE_NO_PAD.encode(self.0.0)))
     }
 }
 
 /// A secret that a client sends, not yet checked.
 #[derive(Debug)]
-pub struct Presented {
+pub(crate) struct Presented {
     /// The session or token that the client names.
-    pub credential: CredentialId,
+    pub(crate) credential: CredentialId,
     /// Its secret.
-    pub secret: Secret,
+    pub(crate) secret: Secret,
 }
 
 impl Presented {
@@ -61,7 +61,7 @@ impl Presented {
     }
 
     /// Parses a client's text; `None` if it has another form.
-    pub fn parse(text: &str) -> Option<Presented> {
+    pub(crate) fn parse(text: &str) -> Option<Presented> {
         let (number, secret) = text.strip_prefix(PREFIX)?.split_once('_')?;
         let is_plain = !number.is_empty() && number.bytes().all(|byte| byte.is_ascii_digit());
         let credential = CredentialId(number.parse().ok().filter(|_| is_plain)?);

@@ -60,15 +60,16 @@ pub(crate) use control::settings::{parse_setting, parse_size};
 pub(crate) use data::{Conflict, Offer, Verdict, VictimRequest, cardinality, hyperloglog_registers};
 pub(crate) use describe::{check_search, describer};
 pub(crate) use evaluate::{Pace, evaluate};
-pub use leader::ScriptConfig;
 pub(crate) use leader::{
-    Census, Leader, REPORT_INTERVAL, Report, ScriptLimits, ScriptStops, Tap, Turn, Turns, Watchdog,
+    Census, InfoSource, Leader, REPORT_INTERVAL, Report, ScriptCall, ScriptCalls, ScriptConfig, ScriptLimits,
+    ScriptStops, Tap, Turn, Turns, Watchdog,
 };
-pub(crate) use leader::{InfoSource, ScriptCall, ScriptCalls};
 pub(crate) use lua::Stop;
 pub use page::command_table;
-pub(crate) use protocol::{Failure, Output, Protocol, Span, Tail, Token, Tokens, error_code, split_words};
-pub use protocol::{Request, Requests, integer};
+pub use protocol::Requests;
+pub(crate) use protocol::{
+    Failure, Output, Protocol, Request, Span, Tail, Token, Tokens, error_code, integer, split_words,
+};
 pub(crate) use spec::{Control, Flags, Plan, Results, Shape, Spec, Spread, Wait, positioned};
 pub(crate) use table::{Lookup, add_redis_server_commands, all, find, named};
 pub(crate) use target::Target;

@@ -48,7 +48,7 @@ pub struct Loaded {
 
 impl Loaded {
     /// The keys whose values differ in another configuration.
-    pub fn differences(&self, other: &Loaded) -> Vec<&'static str> {
+    pub(crate) fn differences(&self, other: &Loaded) -> Vec<&'static str> {
         let pairs = self.settings.iter().zip(&other.settings);
         pairs.filter(|(one, other)| one.value != other.value).map(|(one, _)| one.key.name).collect()
     }

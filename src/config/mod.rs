@@ -33,7 +33,7 @@ mod usage;
 
 pub use error::Error;
 pub use keys::{KEYS, Key};
-pub use load::{Loaded, Setting, Sources, load};
+pub use load::{Loaded, Sources, load};
 pub use memory::limit_bytes as memory_limit_bytes;
 pub(crate) use memory::{Container, spare_bytes as spare_memory_bytes};
 pub use open_files::raise as raise_open_files;
@@ -43,12 +43,9 @@ pub(crate) use redis::{
     RedisPaths, RedisServer, SavePoint, StartFrom, Values as RedisValues, closes_default_user,
     is_redis_argument, read_acl_file, read_users,
 };
-pub use settings::Config;
+pub(crate) use settings::Config;
 pub(crate) use settings_file::SettingsFile;
-pub use size::Size;
+pub(crate) use size::Size;
 pub(crate) use sizing::{available_cores, place_sizing, sized_values};
 pub(crate) use store_values::StoreValues;
-pub use threads::Threads;
-pub(crate) use usage::Anonymous;
-pub(crate) use usage::system_bytes;
-pub use usage::usage;
+pub(crate) use usage::{Anonymous, system_bytes, usage};

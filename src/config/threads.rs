@@ -24,7 +24,7 @@ pub struct Threads {
 
 impl Threads {
     /// Threads of the runtime that serves clients, in a process that may use `cores` cores.
-    pub fn front_on(&self, cores: usize) -> usize {
+    pub(crate) fn front_on(&self, cores: usize) -> usize {
         self.front.map_or(
             if cores <= FEW_CORES { 1 } else { cores.min(MAX_CHOSEN_FRONT_THREADS) },
             NonZeroUsize::get,
@@ -39,7 +39,7 @@ impl Threads {
 
     /// Threads of the runtime for consensus. One is enough: work that takes long leaves its thread to the
     /// heartbeats.
-    pub fn raft_on(&self, cores: usize) -> usize {
+    pub(crate) fn raft_on(&self, cores: usize) -> usize {
         self.raft.map_or((cores / 2).clamp(1, MAX_CHOSEN_RAFT_THREADS), NonZeroUsize::get)
     }
 }

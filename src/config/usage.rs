@@ -13,7 +13,7 @@ use crate::resp::Usage;
 const TICK: Duration = Duration::from_millis(10);
 
 /// Reads the resources that this process uses. Without `/proc`, memory and time in the kernel are zero.
-pub fn usage(disk: &dyn Disk) -> Usage {
+pub(crate) fn usage(disk: &dyn Disk) -> Usage {
     let read = |file| text(disk, Path::new(file)).unwrap_or_default();
     let status = read("/proc/self/status");
     let time = clock_gettime(ClockId::ProcessCPUTime);

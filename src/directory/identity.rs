@@ -48,7 +48,7 @@ use crate::text::shell_word;
 use crate::wal::{self, Durability};
 
 /// The socket in the data directory, over which the administrator of the machine controls the node.
-pub const ADMIN_SOCKET: &str = "admin.sock";
+pub(crate) const ADMIN_SOCKET: &str = "admin.sock";
 
 /// The record of the files of Redis that the node has written or loaded. Those files outlast a store, and so does their record.
 pub(crate) const REDIS_RECORD: &str = "redis.json";

@@ -19,7 +19,8 @@ mod retirement;
 mod standalone;
 
 pub use error::{OpenError, Retired};
-pub use identity::ADMIN_SOCKET;
-pub(crate) use identity::{Directory, FIRST_NODE, FORMAT, GROUP, GivenPromise, RECOVERY, REDIS_RECORD, TIME};
+pub(crate) use identity::{
+    ADMIN_SOCKET, Directory, FIRST_NODE, FORMAT, GROUP, GivenPromise, RECOVERY, REDIS_RECORD, TIME,
+};
 pub(crate) use notes::{Applied, Notes};
 pub(crate) use retirement::KEPT_IN_PLACE;

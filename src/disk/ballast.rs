@@ -21,9 +21,9 @@ pub struct Ballast {
 
 impl Ballast {
     /// Smallest ballast. It lets the node write small files, such as marks, on a full disk.
-    pub const MARKS_BYTES: u64 = 128 << 10;
+    pub(crate) const MARKS_BYTES: u64 = 128 << 10;
     /// The name of the file in a data directory.
-    pub const NAME: &str = "reserve";
+    pub(crate) const NAME: &str = "reserve";
 
     /// The ballast of the data directory `dir`. Nothing is created yet.
     pub fn new(disk: Arc<dyn Disk>, dir: &Path) -> Ballast {
@@ -92,7 +92,7 @@ impl Ballast {
     ///
     /// # Errors
     /// Those of `work`.
-    pub fn helping<T>(&self, bytes: u64, work: impl Fn() -> io::Result<T>) -> io::Result<T> {
+    pub(crate) fn helping<T>(&self, bytes: u64, work: impl Fn() -> io::Result<T>) -> io::Result<T> {
         match work() {
             Err(error) if super::is_full(&error) && self.give(bytes).unwrap_or(false) => work(),
             done => done,

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::{fmt, io};
 
 /// A power cut keeps or loses this many bytes as a whole.
-pub const SECTOR: usize = 512;
+pub(crate) const SECTOR: usize = 512;
 
 /// A file system, or a double that behaves like one at its worst.
 pub trait Disk: fmt::Debug + Send + Sync + 'static {
@@ -147,11 +147,11 @@ pub(super) fn within(bytes: Vec<u8>, limit_bytes: u64) -> io::Result<Vec<u8>> {
 const NO_DESCRIPTOR: [i32; 2] = [23, 24];
 
 /// Whether an error means that no file descriptor is free.
-pub fn is_lack_of_files(error: &io::Error) -> bool {
+pub(crate) fn is_lack_of_files(error: &io::Error) -> bool {
     error.raw_os_error().is_some_and(|errno| NO_DESCRIPTOR.contains(&errno))
 }
 
 /// Whether an error means that the disk, or the user's quota, is full.
-pub fn is_full(error: &io::Error) -> bool {
+pub(crate) fn is_full(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)
 }

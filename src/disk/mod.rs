@@ -29,13 +29,14 @@ mod shared;
 mod socket;
 
 pub use ballast::Ballast;
-pub use contract::{Disk, File, Lock, LockError, SECTOR, Space, is_full, is_lack_of_files};
+pub use contract::{Disk, File, Lock, LockError, Space};
+pub(crate) use contract::{is_full, is_lack_of_files};
 pub use faulty::{Fault, Faulty, Operation};
 pub(crate) use process::{PidFile, append_to};
 pub(crate) use read_only::ReadOnly;
 pub use real::Real;
 pub(crate) use real::{is_tmpfs, parent};
-pub use replace::{TEMPORARY, publish, replace};
+pub use replace::replace;
+pub(crate) use replace::{TEMPORARY, publish};
 pub(crate) use shared::{SharedDisk, create_shared, is_own_dir, is_writable, restrict_umask};
-pub(crate) use socket::listen_on;
-pub use socket::{SocketName, connect_at, listen_at};
+pub(crate) use socket::{SocketName, connect_at, listen_at, listen_on};

@@ -8,7 +8,7 @@ use super::contract::{Disk, File};
 use super::real::Real;
 
 /// Extension of a file that is being written. Such a file may be left over from a crash, and may be removed.
-pub const TEMPORARY: &str = ".tmp";
+pub(crate) const TEMPORARY: &str = ".tmp";
 
 /// Replaces the content of `dir/name` with `bytes`: writes a temporary file, syncs it, renames it, and syncs
 /// the directory.
@@ -26,7 +26,7 @@ pub fn replace(disk: &dyn Disk, dir: &Path, name: &str, bytes: &[u8]) -> io::Res
 ///
 /// # Errors
 /// As those of [`replace`].
-pub fn publish(dir: &Path, name: &str, bytes: &[u8]) -> io::Result<()> {
+pub(crate) fn publish(dir: &Path, name: &str, bytes: &[u8]) -> io::Result<()> {
     put(&Real, dir, name, bytes, &|path| Real.create_public(path))
 }
 

@@ -22,7 +22,7 @@ const BACKLOG: u32 = 4_096;
 
 /// The name of a socket on which this process listens. Dropping this removes the name.
 #[derive(Debug)]
-pub struct SocketName(PathBuf);
+pub(crate) struct SocketName(PathBuf);
 
 impl Drop for SocketName {
     fn drop(&mut self) {
@@ -36,7 +36,7 @@ impl Drop for SocketName {
 ///
 /// # Errors
 /// The file system has no sockets, or a file with this name exists.
-pub fn listen_at(directory: &Path, name: &str) -> io::Result<(UnixListener, SocketName)> {
+pub(crate) fn listen_at(directory: &Path, name: &str) -> io::Result<(UnixListener, SocketName)> {
     bind(directory, name, Mode::RUSR | Mode::WUSR)
 }
 
@@ -68,7 +68,7 @@ fn bind(directory: &Path, name: &str, mode: Mode) -> io::Result<(UnixListener, S
 ///
 /// # Errors
 /// The socket does not exist, no process listens on it, or this user may not connect.
-pub fn connect_at(directory: &Path, name: &str) -> io::Result<UnixStream> {
+pub(crate) fn connect_at(directory: &Path, name: &str) -> io::Result<UnixStream> {
     UnixStream::connect(&Short::of(directory, name)?.path)
 }
 

@@ -11,17 +11,17 @@ const VERSION: u8 = 1;
 
 /// An action, done or only tried. It holds no secret, no key and no value.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Audit {
+pub(crate) struct Audit {
     /// Its time by the node's wall clock.
-    pub at: Timestamp,
+    pub(crate) at: Timestamp,
     /// Its name: `login`, `login-failed`, `user-add`, ...
-    pub action: String,
+    pub(crate) action: String,
     /// The name of the user, or empty.
-    pub user: String,
+    pub(crate) user: String,
     /// The object that it changes.
-    pub about: String,
+    pub(crate) about: String,
     /// The address of the client, if it is known.
-    pub address: String,
+    pub(crate) address: String,
 }
 
 impl Audit {

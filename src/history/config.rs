@@ -19,7 +19,7 @@ impl Default for Config {
 
 impl Config {
     /// Checks the settings. The error names the wrong one.
-    pub fn validate(&self) -> Result<(), String> {
+    pub(crate) fn validate(&self) -> Result<(), String> {
         if !(1..=3_600).contains(&self.sample.as_secs()) {
             return Err("history.sample_s must be from 1 to 3600".to_owned());
         }

@@ -41,7 +41,7 @@ enum Note {
 /// A query has no answer: there is no database at the moment, or too many notes wait.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the node's history is temporarily unavailable")]
-pub struct Ask;
+pub(crate) struct Ask;
 
 /// A node's history. Clones are cheap and name the same history.
 #[derive(Clone)]
@@ -81,7 +81,7 @@ impl History {
     }
 
     /// Notes an entry of the audit trail. Never waits.
-    pub fn add_audit(&self, audit: Audit) {
+    pub(crate) fn add_audit(&self, audit: Audit) {
         self.note(Note::Audit(audit));
     }
 
@@ -100,14 +100,14 @@ impl History {
     }
 
     /// The newest entries of the audit trail that are older than `before`, newest first.
-    pub async fn audit(&self, before: Timestamp, most: usize) -> Result<Vec<Audit>, Ask> {
+    pub(crate) async fn audit(&self, before: Timestamp, most: usize) -> Result<Vec<Audit>, Ask> {
         let (sender, receiver) = oneshot::channel();
         self.note(Note::AuditTrail(before, most, sender));
         receiver.await.map_err(|_| Ask)
     }
 
     /// Notes and queries that were dropped because too many waited.
-    pub fn dropped(&self) -> u64 {
+    pub(crate) fn dropped(&self) -> u64 {
         self.0.dropped.load(Ordering::Relaxed)
     }
 

@@ -18,9 +18,8 @@ mod keeper;
 mod sample;
 mod slow;
 
-pub use audit::Audit;
-pub use config::Config;
-pub use keeper::{Ask, History};
-pub use sample::{Durations, FIGURES, Figure, Kind, Sample};
-pub use slow::Slow;
-pub(crate) use slow::SlowDetails;
+pub(crate) use audit::Audit;
+pub(crate) use config::Config;
+pub(crate) use keeper::History;
+pub(crate) use sample::{Durations, FIGURES, Kind, Sample};
+pub(crate) use slow::{Slow, SlowDetails};

@@ -18,11 +18,11 @@ const VERSION: u8 = 2;
 const FIXED: u8 = 1;
 
 /// Counts of durations since the process began, by [`DURATION_BOUNDS_US`]. The last one is for longer durations.
-pub type Durations = [u64; DURATION_BOUNDS_US.len() + 1];
+pub(crate) type Durations = [u64; DURATION_BOUNDS_US.len() + 1];
 
 /// The way in which a figure changes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Kind {
+pub(crate) enum Kind {
     /// It only grows while the process runs, and starts at 0.
     Counter,
     /// It goes up and down.
@@ -31,11 +31,11 @@ pub enum Kind {
 
 /// A figure of a sample.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Figure {
+pub(crate) struct Figure {
     /// Its name.
-    pub name: &'static str,
+    pub(crate) name: &'static str,
     /// The way in which it changes.
-    pub kind: Kind,
+    pub(crate) kind: Kind,
 }
 
 const fn counter(name: &'static str) -> Figure {
@@ -47,7 +47,7 @@ const fn gauge(name: &'static str) -> Figure {
 }
 
 /// Every figure of a sample, in order. A stored sample that lacks one reads as 0.
-pub const FIGURES: [Figure; 18] = [
+pub(crate) const FIGURES: [Figure; 18] = [
     gauge("keys"),
     gauge("bytes"),
     counter("gets"),

@@ -29,15 +29,15 @@ pub(crate) struct SlowDetails {
 
 /// A request that took long, without its key, its value and its client.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Slow {
+pub(crate) struct Slow {
     /// The time of its end, by the node's wall clock.
-    pub at: Timestamp,
+    pub(crate) at: Timestamp,
     /// Its name: `get`, `set`, ...
-    pub operation: String,
+    pub(crate) operation: String,
     /// Its duration.
-    pub duration: Duration,
+    pub(crate) duration: Duration,
     /// Bytes of the value that was read or written.
-    pub bytes: u64,
+    pub(crate) bytes: u64,
 }
 
 impl Slow {

@@ -28,9 +28,9 @@ mod upstash;
 #[cfg(test)]
 mod tests;
 
-pub use codec::json;
+pub(crate) use codec::json;
 pub(crate) use documents::AnalysisBody;
 pub use openapi::document;
 pub use probe::{Document, Head};
-pub(crate) use server::Origins;
-pub use server::{AdminSocket, Config, Hosts, Proxies, Server, TLS_PROTOCOLS};
+pub use server::Config;
+pub(crate) use server::{AdminSocket, Hosts, Origins, Proxies, Server, TLS_PROTOCOLS};

@@ -43,7 +43,7 @@ impl ApiServer {
     ///
     /// # Errors
     /// The process does not run in a pod.
-    pub fn of_this_process(disk: Arc<dyn Disk>, config: Config) -> Result<ApiServer, String> {
+    pub(crate) fn of_this_process(disk: Arc<dyn Disk>, config: Config) -> Result<ApiServer, String> {
         let variable =
             |name: &str| std::env::var(name).map_err(|_| format!("{name} is not set: is this a pod?"));
         let (host, port) = (variable("KUBERNETES_SERVICE_HOST")?, variable("KUBERNETES_SERVICE_PORT")?);

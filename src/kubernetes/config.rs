@@ -15,7 +15,7 @@ pub struct Config {
 
 impl Config {
     /// Whether the node needs the API server at all.
-    pub fn is_on(&self) -> bool {
+    pub(crate) fn is_on(&self) -> bool {
         self.leave || self.leader_label.is_some()
     }
 }

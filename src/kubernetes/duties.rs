@@ -24,7 +24,7 @@ const SURVEY: Duration = Duration::from_secs(10);
 const SILENT: Duration = Duration::from_secs(60);
 
 /// A node and its pod.
-pub struct Duties {
+pub(crate) struct Duties {
     gate: Arc<Gate>,
     api: ApiServer,
     config: Config,
@@ -38,13 +38,13 @@ pub struct Duties {
 
 impl Duties {
     /// The duties of the node behind `gate`, which runs in the pod `own`.
-    pub fn new(gate: Arc<Gate>, api: ApiServer, config: Config, own: Pod) -> Duties {
+    pub(crate) fn new(gate: Arc<Gate>, api: ApiServer, config: Config, own: Pod) -> Duties {
         let now = Instant::now();
         Duties { gate, api, config, own, labelled: None, next_label: now, next_survey: now + SURVEY }
     }
 
     /// Does its duties until `stop` ends.
-    pub async fn run(mut self, stop: impl Future<Output = ()>) {
+    pub(crate) async fn run(mut self, stop: impl Future<Output = ()>) {
         let mut looks = interval(LOOK);
         looks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut stop = std::pin::pin!(stop);

@@ -18,5 +18,5 @@ mod pod;
 
 pub use api_server::ApiServer;
 pub use config::Config;
-pub use duties::Duties;
+pub(crate) use duties::Duties;
 pub use pod::Pod;

@@ -30,7 +30,7 @@ impl Pod {
     }
 
     /// Whether both belong to one release: they have the same service.
-    pub fn is_beside(&self, other: &Pod) -> bool {
+    pub(super) fn is_beside(&self, other: &Pod) -> bool {
         self.domain == other.domain
     }
 

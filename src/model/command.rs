@@ -243,7 +243,7 @@ pub struct Transaction {
 #[error(
     "a transaction must have at most {MAX_TRANSACTION_COMMANDS} commands and {MAX_TRANSACTION_BYTES} bytes"
 )]
-pub struct TransactionTooLarge;
+pub(crate) struct TransactionTooLarge;
 
 impl Transaction {
     /// One command by itself.
@@ -268,7 +268,7 @@ impl Transaction {
     }
 
     /// Whether the transaction is within the limits.
-    pub fn validate(&self) -> Result<(), TransactionTooLarge> {
+    pub(crate) fn validate(&self) -> Result<(), TransactionTooLarge> {
         let count = self.commands.len() + self.checks.len();
         if count > MAX_TRANSACTION_COMMANDS || self.size() > MAX_TRANSACTION_BYTES {
             return Err(TransactionTooLarge);

@@ -13,7 +13,7 @@ pub const MAX_KEY_BYTES: usize = 4_096;
 pub(crate) const MAX_LONG_KEY_BYTES: usize = u16::MAX as usize;
 
 /// The setting `max_value_bytes` in [`Settings::default`](super::Settings): 8 MiB.
-pub const DEFAULT_MAX_VALUE_BYTES: u64 = 8 << 20;
+pub(crate) const DEFAULT_MAX_VALUE_BYTES: u64 = 8 << 20;
 
 /// Largest value of a transaction, with room for its key and framing.
 pub const MAX_VALUE_BYTES: u64 = (16 << 20) - (64 << 10);
@@ -29,7 +29,7 @@ pub(crate) const MAX_ARGUMENTS: usize = 1 << 20;
 pub const MAX_TRANSACTION_COMMANDS: usize = 10_000;
 
 /// Most bytes of keys and values in one transaction: 16 MiB.
-pub const MAX_TRANSACTION_BYTES: usize = 16 << 20;
+pub(crate) const MAX_TRANSACTION_BYTES: usize = 16 << 20;
 
 /// The maximum number of placement rules, and the maximum length of a rule's prefix.
 pub(crate) const MAX_RULES: usize = 1_024;
@@ -49,13 +49,13 @@ pub(crate) const MAX_STAGED_BYTES: usize = MAX_RESULT_BYTES + (512 << 10);
 pub const MAX_DEADLINE_MS: u64 = (1 << 53) - 1;
 
 /// Most items in one page of a scan.
-pub const MAX_SCAN_ITEMS: usize = 10_000;
+pub(crate) const MAX_SCAN_ITEMS: usize = 10_000;
 
 /// Bytes of keys and values after which a page of a scan ends: 1 MiB. One item at least is in it.
-pub const MAX_SCAN_BYTES: usize = 1 << 20;
+pub(crate) const MAX_SCAN_BYTES: usize = 1 << 20;
 
 /// Most slots that one page of a scan visits, under one hold of the lock.
-pub const MAX_SCAN_SLOTS: usize = 10_000;
+pub(crate) const MAX_SCAN_SLOTS: usize = 10_000;
 
 /// Longest channel: the notification channel of the longest key fits.
 pub(crate) const MAX_CHANNEL_BYTES: usize = MAX_LONG_KEY_BYTES + 64;
@@ -70,19 +70,19 @@ pub(crate) const MAX_SCRIPT_BYTES: usize = 1 << 20;
 pub(crate) const MAX_LIBRARY_BYTES: usize = 8 << 20;
 
 /// Longest name of a user.
-pub const MAX_NAME_BYTES: usize = 128;
+pub(crate) const MAX_NAME_BYTES: usize = 128;
 
 /// Longest PHC string of a password's hash.
-pub const MAX_PASSWORD_HASH_BYTES: usize = 256;
+pub(super) const MAX_PASSWORD_HASH_BYTES: usize = 256;
 
 /// Most key prefixes that a user or a token can be limited to.
-pub const MAX_GRANTS: usize = 32;
+pub(super) const MAX_GRANTS: usize = 32;
 
 /// Longest of these prefixes.
-pub const MAX_PREFIX_BYTES: usize = 512;
+pub(crate) const MAX_PREFIX_BYTES: usize = 512;
 
 /// Longest name of a session or a token.
-pub const MAX_LABEL_BYTES: usize = 200;
+pub(crate) const MAX_LABEL_BYTES: usize = 200;
 
 /// Most bytes of values that one request reads or computes: 128 MiB. A short request can name a long value many times.
 pub const MAX_READ_BYTES: u64 = 128 << 20;

@@ -43,28 +43,31 @@ mod tag;
 mod time;
 
 pub use account::{
-    Access, AccountChange, Accounted, Credential, CredentialId, CredentialKind, Denial, Grant, NameError,
-    NewCredential, PasswordHash, PermissionError, Permissions, Principal, Role, SecretHash, UnknownRole,
-    User, UserId, UserName,
+    Access, AccountChange, Accounted, CredentialId, CredentialKind, Denial, Grant, NewCredential,
+    PasswordHash, Permissions, Principal, Role, SecretHash, UserId, UserName,
 };
-pub(crate) use account::{AllKeys, Channels, Restrictions};
+pub(crate) use account::{AllKeys, Channels, Credential, PermissionError, Restrictions, User};
 pub(crate) use classes::{Ceiling, Class, EvictionRules, RuleTarget, Victims};
 pub(crate) use clock_offset::ClockOffset;
-pub use codec::AccountRecord;
-pub use command::{Check, Command, Condition, Expiry, Mode, Transaction, TransactionTooLarge};
+pub(crate) use codec::AccountRecord;
+pub(crate) use command::TransactionTooLarge;
+pub use command::{Check, Command, Condition, Expiry, Mode, Transaction};
 pub(crate) use database::{Database, InvalidDatabase, Kind, Swap};
 pub(crate) use elements::{Elements, Pairs, Score, element_bytes, element_frame, encode_element};
 pub use entry::{LogEntry, Touch};
 pub(crate) use event::{Bookmark, Cause, InvalidPosition, Position};
 pub(crate) use fields::{decode_deadline, encode_deadlines, shift_deadlines};
-pub use ids::{NodeId, Recency, Slot, Version};
-pub use key::{Key, KeyError};
+pub(crate) use ids::NodeId;
+pub use ids::{Recency, Slot, Version};
+pub use key::Key;
+pub(crate) use key::KeyError;
 pub use level::Level;
 pub(crate) use library::{Declaration, FunctionFlags, KEY_LOCKING_FLAG, Library, LibraryChange};
 pub(crate) use log_room::{LogRoom, WriteKind};
 pub(crate) use message::{Message, Notifications, Scope, Signal};
 pub(crate) use mutation::{Base, Edit, Element, Mutation, Patch, Premises, Round};
-pub use outcome::{FailedCheck, Outcome, Reason};
+pub(crate) use outcome::FailedCheck;
+pub use outcome::{Outcome, Reason};
 pub(crate) use parameters::Parameter;
 pub(crate) use policy::{Policy, StoreLimits};
 pub(crate) use pops::{HeldPop, PopId, Receipts};
@@ -73,15 +76,12 @@ pub use query::{Answer, Found, Item, Page, Query};
 pub(crate) use query::{Demand, Listing};
 pub(crate) use registry::{BackupLine, RegistryChange, UndoRecord, sha1_hex};
 pub(crate) use scope::KeyScope;
-pub(crate) use setting_table::{
-    Assignment, MAX_VOTERS, SETTINGS, Setting, SettingType, SettingValue, Storage,
-};
-pub use settings::{Eviction, Settings, SettingsChange, UnknownEviction};
-pub use shard::ShardChange;
+pub(crate) use setting_table::{Assignment, SETTINGS, Setting, SettingType, SettingValue, Storage};
+pub use settings::{Eviction, Settings, SettingsChange};
 pub(crate) use shard::{
     AccountsCopy, Address, Attempt, Catalog, HashSlot, Import, Imported, Move, Operation, Phase, Placement,
     Rule, Rules, Shard, ShardId, ShardState, SlotRange, SlotSet, Transfer,
 };
 pub(crate) use stream::{Consumer, Delivery, Group, Section, StreamHeader, StreamId, shift_stream_times};
 pub(crate) use tag::{FOREIGN_SENDER, Fence, Tag, TagRange, Tags};
-pub use time::{Timestamp, Ttl, TtlError};
+pub use time::{Timestamp, Ttl};

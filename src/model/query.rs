@@ -38,15 +38,6 @@ impl Query {
             Query::Many(queries) => queries.iter().all(|query| query.all_keys(holds)),
         }
     }
-
-    /// The first key that it names.
-    pub(crate) fn first_key(&self) -> Option<&Key> {
-        match self {
-            Query::Get(key) | Query::Describe(key) => Some(key),
-            Query::Scan { .. } => None,
-            Query::Many(queries) => queries.iter().find_map(Query::first_key),
-        }
-    }
 }
 
 /// The answer to a [`Query`].

@@ -40,14 +40,14 @@ const MIN_LIFE_MS: u64 = 1_000;
 
 /// Time limits of a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Timeouts {
+pub(crate) struct Timeouts {
     /// From the start of the connection, or the first byte of a later request, until the head of the request
     /// is complete.
-    pub head: Duration,
+    pub(crate) head: Duration,
     /// Between two requests.
-    pub idle: Duration,
+    pub(crate) idle: Duration,
     /// How long a client may read nothing of an answer.
-    pub send: Duration,
+    pub(crate) send: Duration,
 }
 
 /// The phase of a connection.
@@ -76,7 +76,7 @@ impl Phase {
 }
 
 /// The state of one connection.
-pub struct Watch {
+pub(crate) struct Watch {
     clock: Arc<AtomicU64>,
     /// The stalls of its listener, if it has one.
     stalls: Option<Arc<Stalls>>,
@@ -132,19 +132,19 @@ impl Watch {
     }
 
     /// Whether the client has sent nothing yet.
-    pub fn is_fresh(&self) -> bool {
+    pub(crate) fn is_fresh(&self) -> bool {
         self.phase() == Phase::Fresh
     }
 
     /// Marks a connection that carries several requests at a time, as HTTP/2 does. Its bytes do not show the
     /// phase of a single request.
-    pub fn multiplexes(&self) {
+    pub(crate) fn multiplexes(&self) {
         self.is_multiplexed.store(true, Relaxed);
         self.enter(Phase::Idle);
     }
 
     /// Records that bytes have arrived.
-    pub fn received(&self) {
+    pub(crate) fn received(&self) {
         match self.phase() {
             Phase::Fresh | Phase::Idle if !self.is_multiplexed.load(Relaxed) => self.enter(Phase::Head),
             _ => {}
@@ -152,7 +152,7 @@ impl Watch {
     }
 
     /// Records whether the client has read some of the answer.
-    pub fn sent(&self, some: bool) {
+    pub(crate) fn sent(&self, some: bool) {
         if some {
             self.stalled_ms.store(0, Relaxed);
             self.sent_ms.store(self.clock.load(Relaxed), Relaxed);
@@ -162,18 +162,18 @@ impl Watch {
     }
 
     /// Whether the head of the request is still incomplete.
-    pub fn is_before_request(&self) -> bool {
+    pub(crate) fn is_before_request(&self) -> bool {
         self.phase() == Phase::Head && !self.is_multiplexed.load(Relaxed)
     }
 
     /// Whether the client should get an error because it was too slow.
-    pub fn was_slow(&self) -> bool {
+    pub(crate) fn was_slow(&self) -> bool {
         self.was_slow.load(Relaxed)
     }
 
     /// Records that the head of a request is complete. The request counts as being served until the guard is
     /// dropped, with the last byte of the answer.
-    pub fn begin(self: &Arc<Watch>, has_body: bool) -> Busy {
+    pub(crate) fn begin(self: &Arc<Watch>, has_body: bool) -> Busy {
         self.has_unread.store(has_body, Relaxed);
         self.requests.fetch_add(1, Relaxed);
         self.enter(Phase::Busy);
@@ -181,14 +181,14 @@ impl Watch {
     }
 
     /// Records that the server starts to read the body.
-    pub fn reads_body(&self) {
+    pub(crate) fn reads_body(&self) {
         if !self.is_multiplexed.load(Relaxed) {
             self.enter(Phase::Body);
         }
     }
 
     /// Records that the server stops reading the body. `whole` says whether it has read all of it.
-    pub fn read_body(&self, whole: bool) {
+    pub(crate) fn read_body(&self, whole: bool) {
         if !self.is_multiplexed.load(Relaxed) {
             self.has_unread.store(!whole, Relaxed);
             self.enter(Phase::Busy);
@@ -197,22 +197,22 @@ impl Watch {
 
     /// Whether the client may still send a body that the server does not read. That does no harm if several
     /// requests share the connection.
-    pub fn has_unread(&self) -> bool {
+    pub(crate) fn has_unread(&self) -> bool {
         self.has_unread.load(Relaxed) && !self.is_multiplexed.load(Relaxed)
     }
 
     /// Whether a request is being read or served.
-    pub fn is_busy(&self) -> bool {
+    pub(crate) fn is_busy(&self) -> bool {
         self.requests.load(Relaxed) > 0
     }
 
     /// Waits until the connection must end at once.
-    pub async fn ended(&self) {
+    pub(crate) async fn ended(&self) {
         self.end.cancelled().await;
     }
 
     /// Ends the connection at the request of an operator.
-    pub fn close(&self) {
+    pub(crate) fn close(&self) {
         self.end("somebody asked for it");
     }
 
@@ -251,14 +251,14 @@ impl Watch {
 }
 
 /// A request that is being served.
-pub struct Busy {
+pub(crate) struct Busy {
     watch: Arc<Watch>,
     answers: AtomicBool,
 }
 
 impl Busy {
     /// Records that the server starts to send the answer.
-    pub fn answers(&self) {
+    pub(crate) fn answers(&self) {
         if !self.answers.swap(true, Relaxed) {
             self.watch.sent_ms.store(self.watch.clock.load(Relaxed), Relaxed);
             self.watch.answers.fetch_add(1, Relaxed);
@@ -266,7 +266,7 @@ impl Busy {
     }
 
     /// Records that the server has nothing to send at the moment, so the client has nothing to read.
-    pub fn pauses(&self) {
+    pub(crate) fn pauses(&self) {
         if self.answers.swap(false, Relaxed) {
             self.watch.answers.fetch_sub(1, Relaxed);
         }

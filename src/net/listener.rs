@@ -20,7 +20,7 @@ const HANG_UP: PollFlags = PollFlags::RDHUP;
 const HANG_UP: PollFlags = PollFlags::HUP;
 
 /// Accepts connections.
-pub trait Listener: Send + Sync + 'static {
+pub(crate) trait Listener: Send + Sync + 'static {
     /// The type of its connections.
     type Stream: Stream;
 
@@ -41,7 +41,7 @@ pub trait Listener: Send + Sync + 'static {
 }
 
 /// Prepares a connection, and returns it with the address of its client.
-pub type Arrival<S> = BoxFuture<'static, io::Result<(S, Option<SocketAddr>)>>;
+pub(crate) type Arrival<S> = BoxFuture<'static, io::Result<(S, Option<SocketAddr>)>>;
 
 /// A connection that carries bytes both ways.
 pub trait Stream: AsyncRead + AsyncWrite + Unpin + Send + Sync + 'static {

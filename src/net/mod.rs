@@ -17,10 +17,10 @@ mod serve;
 mod stalls;
 mod tls;
 
-pub use connection_watch::{Busy, Timeouts, Watch};
-pub use listener::{Arrival, Listener, Stream};
+pub(crate) use connection_watch::{Busy, Timeouts, Watch};
+pub use listener::Stream;
 pub(crate) use neighbours::Neighbours;
-pub use port::{KEEP_ALIVE, Port, Socket};
+pub(crate) use port::{KEEP_ALIVE, Port};
 pub(crate) use proxy_protocol::{ProxyProtocol, parse_network};
-pub use serve::{Limits, Protocol, Stopping, serve};
-pub use tls::{ServerTls, TlsFiles};
+pub(crate) use serve::{Limits, Protocol, Stopping, serve};
+pub(crate) use tls::{ServerTls, TlsFiles};

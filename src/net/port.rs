@@ -25,7 +25,7 @@ const BACKLOG: u32 = 4_096;
 
 /// After this time without a packet, the system asks the client's machine whether the connection still exists. Otherwise
 /// clients that vanished without a word would keep their places for ever. The same time as in Redis.
-pub const KEEP_ALIVE: Duration = Duration::from_secs(300);
+pub(crate) const KEEP_ALIVE: Duration = Duration::from_secs(300);
 
 /// The longest such time that Linux takes.
 const MAX_KEEP_ALIVE: Duration = Duration::from_secs(32_767);
@@ -34,7 +34,7 @@ const MAX_KEEP_ALIVE: Duration = Duration::from_secs(32_767);
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A bound port.
-pub struct Port {
+pub(crate) struct Port {
     listener: TcpListener,
     address: SocketAddr,
     tls: Option<Arc<ServerTls>>,
@@ -43,7 +43,7 @@ pub struct Port {
 
 impl Port {
     /// Binds a port. With `tls`, it speaks nothing else. Fails if the address is in use or not this machine's.
-    pub fn bind(address: SocketAddr, tls: Option<Arc<ServerTls>>) -> io::Result<Port> {
+    pub(crate) fn bind(address: SocketAddr, tls: Option<Arc<ServerTls>>) -> io::Result<Port> {
         Port::bind_with(address, tls, false)
     }
 
@@ -73,7 +73,7 @@ impl Port {
     }
 
     /// The address with the real port, also if port 0 was asked for.
-    pub fn address(&self) -> SocketAddr {
+    pub(crate) fn address(&self) -> SocketAddr {
         self.address
     }
 }
@@ -111,7 +111,7 @@ fn open(stream: TcpStream, tls: Option<&ServerTls>) -> <Port as Listener>::Openi
 }
 
 /// A connection to a port. One type for both kinds, so that the code above it is compiled once.
-pub enum Socket {
+pub(crate) enum Socket {
     /// Plain.
     Tcp(TcpStream),
     /// Encrypted.

@@ -27,18 +27,18 @@ const MAX_FAREWELLS: usize = 8;
 
 /// The limits of a listener.
 #[derive(Clone, Copy, Debug)]
-pub struct Limits {
+pub(crate) struct Limits {
     /// Most connections at a time.
-    pub connections: usize,
+    pub(crate) connections: usize,
     /// Time limits of each connection.
-    pub timeouts: Timeouts,
+    pub(crate) timeouts: Timeouts,
     /// The answer to a client that finds no place. `None`: the client gets the place of an idle connection,
     /// or waits.
-    pub farewell: Option<&'static [u8]>,
+    pub(crate) farewell: Option<&'static [u8]>,
 }
 
 /// A protocol, which serves one connection at a time.
-pub trait Protocol: Send + Sync + 'static {
+pub(crate) trait Protocol: Send + Sync + 'static {
     /// Serves a connection until the client or the protocol ends it. It must report its phases to `watch`. It
     /// must end at once when [`Watch::ended`] or [`Stopping::cut`] returns, and after the present request
     /// when [`Stopping::begun`] returns.
@@ -61,7 +61,7 @@ pub trait Protocol: Send + Sync + 'static {
 
 /// Tells connections that the listener stops, or that the node wants its clients to go elsewhere.
 #[derive(Clone, Default)]
-pub struct Stopping {
+pub(crate) struct Stopping {
     begun: CancellationToken,
     cut: CancellationToken,
     dismissal: Arc<Notify>,
@@ -69,7 +69,7 @@ pub struct Stopping {
 
 impl Stopping {
     /// Waits until idle connections must end, and busy ones after their request.
-    pub async fn begun(&self) {
+    pub(crate) async fn begun(&self) {
         tokio::select! {
             () = self.begun.cancelled() => {}
             () = self.dismissal.notified() => {}
@@ -77,12 +77,12 @@ impl Stopping {
     }
 
     /// Whether the listener stops.
-    pub fn has_begun(&self) -> bool {
+    pub(crate) fn has_begun(&self) -> bool {
         self.begun.is_cancelled()
     }
 
     /// Waits until all connections must end at once.
-    pub async fn cut(&self) {
+    pub(crate) async fn cut(&self) {
         self.cut.cancelled().await;
     }
 }
@@ -90,7 +90,7 @@ impl Stopping {
 /// Accepts connections until `stop` completes. Then accepts no more, and lets present requests finish for at
 /// most `patience`. Each notice of `dismissal` ends the present connections in the same way, and later ones are
 /// served.
-pub async fn serve<L: Listener, P: Protocol>(
+pub(crate) async fn serve<L: Listener, P: Protocol>(
     listener: L,
     limits: Limits,
     protocol: P,

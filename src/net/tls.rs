@@ -36,7 +36,7 @@ pub struct TlsFiles {
     /// The private key of the certificate.
     pub key: PathBuf,
     /// The authorities whose certificates clients must show. `None`: clients need none.
-    pub client_ca: Option<PathBuf>,
+    pub(crate) client_ca: Option<PathBuf>,
 }
 
 /// The certificate of a listener.
@@ -74,7 +74,7 @@ impl ServerTls {
     }
 
     /// When the certificate in force expires.
-    pub fn expires_at(&self) -> Timestamp {
+    pub(crate) fn expires_at(&self) -> Timestamp {
         self.loaded.read().certificate.until
     }
 

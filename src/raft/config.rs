@@ -29,7 +29,7 @@ impl Default for Config {
 
 impl Config {
     /// Says what is wrong with the settings, if anything.
-    pub fn validate(&self) -> Result<(), String> {
+    pub(crate) fn validate(&self) -> Result<(), String> {
         if self.heartbeat_ms == 0 {
             return Err("raft.heartbeat_ms must be at least 1".into());
         }
@@ -97,7 +97,7 @@ impl PeerConfig {
     }
 
     /// Says which setting is wrong, and why.
-    pub fn validate(&self) -> Result<(), (&'static str, String)> {
+    pub(crate) fn validate(&self) -> Result<(), (&'static str, String)> {
         for (at, seed) in self.seeds.iter().enumerate() {
             check_address(seed).map_err(|what| ("cluster.seeds", format!("{seed} {what}")))?;
             // All seeds create a new cluster together. A duplicate would make it smaller than it looks.
@@ -171,7 +171,7 @@ impl Default for SnapshotConfig {
 
 impl SnapshotConfig {
     /// Says what is wrong with the settings, if anything.
-    pub fn validate(&self) -> Result<(), String> {
+    pub(crate) fn validate(&self) -> Result<(), String> {
         let named = [
             ("snapshot.every_bytes", self.every_bytes),
             ("snapshot.every_entries", self.every_entries),

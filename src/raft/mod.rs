@@ -47,47 +47,45 @@ mod status;
 mod time;
 mod types;
 
-pub(crate) use apply::TrackedKey;
-pub(crate) use apply::{Base, Compacted, FeedReader, Settlement, Waiter};
-pub use apply::{Gone, Noted, Removals};
-pub use cluster::{Cluster, MemberStatus};
-pub(crate) use cluster::{Latencies, Latency};
-pub use config::{Config, PeerConfig, SnapshotConfig, TlsFiles};
+pub(crate) use apply::{Base, Compacted, FeedReader, Gone, Settlement, TrackedKey, Waiter};
+pub(crate) use cluster::{Cluster, Latencies, Latency, MemberStatus};
+pub(crate) use config::TlsFiles;
+pub use config::{Config, PeerConfig, SnapshotConfig};
 pub(crate) use datadir::{
-    Created, LastState, Moment, Past, PastError, Rebuilt, Seed, StoppedNode, check_identity, find_backup,
-    is_first_start, original_cluster,
+    Created, LastState, Moment, Past, PastError, Rebuilt, Seed, StoppedNode, check_files, check_identity,
+    find_backup, is_first_start, original_cluster,
 };
-pub use datadir::{Restored, check_files, recover, replay_log, restore};
+pub use datadir::{Restored, recover, replay_log, restore};
 pub use error::{AdminError, ClusterError, Failure, ReadError, WriteError};
 pub use node::{Backup, Consistency, Node, Read};
-pub use options::{Cooperative, Lifetimes, Motive, Options, Pause, Restore, YieldPolicy};
+pub use options::{Lifetimes, Motive, Options, Pause, Restore, YieldPolicy};
 pub(crate) use options::{UndoWindow, run_long};
 pub(crate) use peer::message;
 pub(crate) use peer::message::{StatsReply, StatsRequest, StatsSample};
 pub use peer::transport::{Connection, Incoming, Transport};
 pub(crate) use peer::{CallError, Link, Rejection};
-pub use proposal::Reply;
-pub(crate) use proposal::{Liveness, WriteOptions, gather};
+pub(crate) use proposal::{Liveness, Reply, WriteOptions, gather};
 pub(crate) use status::Saves;
-pub use status::{Compaction, Figures, LeaderFigures, Status, StoreStatus, Taken};
+pub use status::Status;
+pub(crate) use status::{Compaction, Figures, LeaderFigures, StoreStatus, Taken};
 
-pub use crate::directory::{ADMIN_SOCKET, OpenError, Retired};
-pub use crate::member::check_address;
+pub(crate) use crate::directory::ADMIN_SOCKET;
+pub use crate::directory::{OpenError, Retired};
+pub(crate) use crate::member::check_address;
 pub(crate) use crate::store::{
     AccountTotals, Assembler, ClassStats, Collection, Events, Fault, KeyScan, Permit, Stored, Stream, Value,
     View, parts,
 };
 /// The accounts in the store, and the rights of a principal.
-pub use crate::store::{Accounts, Rights};
+pub(crate) use crate::store::{Accounts, Rights};
 
 /// Bytes that an entry counts toward `max_bytes`, from the lengths of its key and value.
-pub use crate::store::cost as entry_bytes;
+pub(crate) use crate::store::cost as entry_bytes;
 
 /// Snapshots: the store in one file. These items write, verify, load and rewrite such files.
 pub mod snapshot {
     pub use crate::snapshot::{
-        Built, Change, Deadlines, Error, Folder, Found, Loaded, Meta, Progress, Receiving, Rewrite, Sending,
-        Summary, build, level, verify,
+        Built, Change, Deadlines, Error, Folder, Loaded, Meta, Progress, Rewrite, build, verify,
     };
 }
 

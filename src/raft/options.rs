@@ -184,7 +184,7 @@ pub trait YieldPolicy: Send + Sync + 'static {
 
 /// Lets the other tasks of the runtime run after every few hundred commands.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Cooperative;
+pub(crate) struct Cooperative;
 
 impl YieldPolicy for Cooperative {
     fn pause(&self, commands: usize) -> Option<Pause> {

@@ -57,7 +57,7 @@ pub struct StoreStatus {
     /// Number of keys. Expired keys that were not removed yet count too.
     pub keys: u64,
     /// Number of keys with a deadline.
-    pub expiring: u64,
+    pub(crate) expiring: u64,
     /// Accounted bytes.
     pub bytes: u64,
     /// Limit of accounted bytes, 0 for none.
@@ -84,40 +84,40 @@ pub struct Figures {
     /// Members that vote.
     pub voters: u64,
     /// Figures that only a leader has; `None` if this node does not lead.
-    pub of_leader: Option<LeaderFigures>,
+    pub(crate) of_leader: Option<LeaderFigures>,
     /// Elections in which it stood.
     pub elections: u64,
     /// New leaders that it has followed, itself included.
-    pub leader_changes: u64,
+    pub(crate) leader_changes: u64,
     /// Writes that it has accepted as the leader and not answered yet.
     pub pending: u64,
     /// Writes that it handed to the leader.
-    pub forwarded: u64,
+    pub(crate) forwarded: u64,
     /// Rounds of the barrier for linearizable reads.
-    pub barrier_rounds: u64,
+    pub(crate) barrier_rounds: u64,
     /// How often it found members with different states, as the leader.
-    pub mismatches: u64,
+    pub(crate) mismatches: u64,
     /// Messages of other nodes that it refused, by reason.
-    pub refused_messages: BTreeMap<&'static str, u64>,
+    pub(crate) refused_messages: BTreeMap<&'static str, u64>,
     /// Whether its log has failed.
-    pub is_poisoned: bool,
+    pub(crate) is_poisoned: bool,
     /// Free space and size of the file system with its data directory, if the system reports them.
     pub space: Option<Space>,
     /// Durations of its snapshots, in milliseconds.
-    pub snapshots_ms: Distribution,
+    pub(crate) snapshots_ms: Distribution,
     /// When a client last read a whole backup, by its wall clock.
-    pub last_backup: Option<Timestamp>,
+    pub(crate) last_backup: Option<Timestamp>,
     /// When its certificate for other members expires, if it has one.
-    pub certificate_expires_at: Option<Timestamp>,
+    pub(crate) certificate_expires_at: Option<Timestamp>,
 }
 
 /// Figures that only a leader has.
 #[derive(Clone, Debug)]
-pub struct LeaderFigures {
+pub(crate) struct LeaderFigures {
     /// Voters that answer, itself included.
-    pub reachable_voters: u64,
+    pub(crate) reachable_voters: u64,
     /// Log entries that each other member still lacks.
-    pub lags: Vec<(NodeId, u64)>,
+    pub(crate) lags: Vec<(NodeId, u64)>,
 }
 
 /// The progress and the results of the snapshots of this process.

@@ -26,7 +26,7 @@ mod wire;
 pub(crate) use control::REDIS_VERSION;
 pub(crate) use server::{ClusterPort, Loopback};
 pub use server::{Config, Server, serve_connection};
-pub use session::{ReadUsage, Usage};
+pub use session::Usage;
 pub use wire::{Parser, Violation};
 
-pub use crate::commands::{Request, Requests, command_table};
+pub use crate::commands::{Requests, command_table};

@@ -24,7 +24,7 @@ impl From<Principal> for Caller {
 
 impl Caller {
     /// The session or token of the caller, if any.
-    pub fn credential(&self) -> Option<CredentialId> {
+    pub(crate) fn credential(&self) -> Option<CredentialId> {
         match self.principal {
             Principal::Credential(id) => Some(id),
             _ => None,
@@ -56,7 +56,7 @@ pub(crate) struct Forwarded {
 
 /// A change of a browser's session.
 #[derive(Clone, Debug)]
-pub enum SessionChange {
+pub(crate) enum SessionChange {
     /// The browser gets this session.
     Begin {
         /// The session.
@@ -72,7 +72,7 @@ pub enum SessionChange {
 
 impl SessionChange {
     /// The browser's principal from now on.
-    pub fn principal(&self) -> Principal {
+    pub(crate) fn principal(&self) -> Principal {
         match self {
             SessionChange::Begin { session, .. } => Principal::Credential(*session),
             SessionChange::End => Principal::STRANGER,

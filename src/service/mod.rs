@@ -47,63 +47,54 @@ mod watch;
 mod watchers;
 
 pub(crate) use access::{DeclaredUser, DeclaredUsers};
-pub(crate) use accounts::AclUser;
-pub use accounts::{
-    CredentialView, Credentials, Door, Identity, Me, NewToken, NewUser, UserChange, UserView,
+pub(crate) use accounts::{
+    AclUser, CredentialView, Credentials, Door, Identity, Me, NewToken, NewUser, UserChange, UserView,
 };
 pub(crate) use analysis::{
     Analysis, Analyze, DEFAULT_DELIMITER, LargeKey, MAX_DELIMITER_CHARS, MAX_PREFIXES, MAX_STEP_KEYS,
     TTL_RANGES, Usage, protect, protect_command,
 };
-pub use backup::Backup;
-pub(crate) use backup::{BackupSchedule, BackupStatus, Standing};
+pub(crate) use backup::{Backup, BackupSchedule, BackupStatus, Standing};
 pub(crate) use blocking::{OpenPop, Waiter};
-pub(crate) use caller::Forwarded;
-pub use caller::{Caller, Origin, SessionChange};
+pub(crate) use caller::{Caller, Forwarded, Origin, SessionChange};
 pub(crate) use client_options::{ClientOptions, OutputLimit, OutputLimits};
-pub use cluster::{ClusterView, MAX_VOTERS, MemberState, Quorum};
-pub(crate) use cluster::{EvictionView, NoReply};
+pub(crate) use cluster::{ClusterView, EvictionView, MemberState, NoReply, Quorum};
 pub use config::Config;
 pub(crate) use context::Requester;
 pub(crate) use error::Rejection;
 pub use error::{Applied, Error};
 pub(crate) use execute::Executed;
+pub use gate::Gate;
 pub(crate) use gate::{
     Bodies, Chunk, ClusterPoint, ClusterStats, Convert, RedisSessions, SessionCommands, StatsScope, TooSlow,
 };
-pub use gate::{Gate, ReadExpiry};
-pub(crate) use keys::{CollectionEntry, Content, Search, Sighting};
-pub(crate) use keys::{DeletePrefix, PrefixDeleted, Traced};
-pub use keys::{Step, StepDone, Tally};
+pub(crate) use keys::{
+    CollectionEntry, Content, DeletePrefix, PrefixDeleted, Search, Sighting, Step, StepDone, Traced,
+};
 pub use kv::{Kv, MoveStep, Reshard};
-pub use logins::AccountsConfig;
-pub(crate) use memory::{FREE_BYTES, FREE_STREAM_BYTES, Part, Pressure, Share};
-pub use memory::{MemoryBudget, Reservation};
+pub(crate) use logins::AccountsConfig;
+pub(crate) use memory::{FREE_BYTES, FREE_STREAM_BYTES, MemoryBudget, Part, Pressure, Reservation, Share};
 pub(crate) use moves::{AddOptions, Admission, MoveView, ShardView, ShardsView};
 pub(crate) use pubsub::{Listener, Mailbox, PubSubStats, Push, PushKind};
 pub(crate) use redis_process::{RedisFile, RedisProcess, Shutdown};
-pub use request::{
-    Consistencies, Countdown, Delete, Describe, Entry, Expire, Get, Incr, Page, Precondition, Put, Removal,
-    Scan, Sum, Written, remaining,
+pub(crate) use request::{
+    Consistencies, Countdown, Describe, Entry, Expire, Removal, Sum, Written, remaining,
 };
+pub use request::{Delete, Get, Incr, Precondition, Put};
 pub(crate) use request::{KeyPage, ListKeys};
-pub(crate) use stats::quantile;
-pub use stats::{
-    Connected, Log, MAX_POINTS, Operations, Percentiles, Point, Series, Stats, StatsHistory, Traffic, failure,
+pub(crate) use stats::{
+    Connected, Log, Operations, Percentiles, Point, Series, Stats, StatsHistory, Traffic, failure, quantile,
 };
 pub(crate) use watch::{Changes, Event, EventStream, Update, Watch, WatchKeys, Watcher};
-pub use watchers::WatchConfig;
+pub(crate) use watchers::WatchConfig;
 
-pub use crate::commands::{ScriptConfig, integer};
-pub(crate) use crate::history::SlowDetails;
-pub use crate::history::{Audit, FIGURES, Kind, Sample, Slow};
+pub(crate) use crate::commands::{ScriptConfig, integer};
+pub(crate) use crate::history::{Audit, Slow, SlowDetails};
 pub use crate::model::code::Code;
+pub use crate::raft::Consistency;
 pub(crate) use crate::raft::message::{ClientsReply, ClientsRequest, HistoryEntry, Invalidations};
 pub(crate) use crate::raft::{
-    Base, ClassStats, Collection, Fault, KeyScan, Latencies, Latency, Liveness, Stream,
-};
-pub use crate::raft::{
-    Cluster, Compaction, Consistency, Gone, MemberStatus, Read, Reply, Status, StoreStatus, Taken,
-    entry_bytes,
+    Base, ClassStats, Cluster, Collection, Compaction, Fault, Gone, KeyScan, Latencies, Latency, Liveness,
+    MemberStatus, Status, StoreStatus, Stream, Taken, entry_bytes,
 };
 pub(crate) use accounts::AdminPassword;

@@ -16,11 +16,11 @@ pub struct Get {
 
 /// Asks for a key's deadline.
 #[derive(Debug)]
-pub struct Describe {
+pub(crate) struct Describe {
     /// The key.
-    pub key: Key,
+    pub(crate) key: Key,
     /// How fresh the answer must be.
-    pub consistency: Consistency,
+    pub(crate) consistency: Consistency,
 }
 
 /// A condition for a write.
@@ -85,28 +85,13 @@ pub struct Incr {
 
 /// Changes a deadline.
 #[derive(Debug)]
-pub struct Expire {
+pub(crate) struct Expire {
     /// The key.
-    pub key: Key,
+    pub(crate) key: Key,
     /// Its new deadline; [`Expiry::Never`] takes it away.
-    pub expiry: Expiry,
+    pub(crate) expiry: Expiry,
     /// The precondition.
-    pub condition: Precondition,
-}
-
-/// Reads a page of keys.
-#[derive(Debug)]
-pub struct Scan {
-    /// Only keys that begin with this.
-    pub prefix: Bytes,
-    /// Where the page before ended; 0 to begin.
-    pub cursor: u64,
-    /// Most items, at most [`MAX_SCAN_ITEMS`](crate::model::limits::MAX_SCAN_ITEMS).
-    pub limit: usize,
-    /// Whether the items have their values.
-    pub values: bool,
-    /// How fresh the answer must be.
-    pub consistency: Consistency,
+    pub(crate) condition: Precondition,
 }
 
 /// Reads a page of the keys of any database.
@@ -140,13 +125,13 @@ pub struct Removal {
 
 /// A key's deadline.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Countdown {
+pub(crate) struct Countdown {
     /// Milliseconds left, if it has a deadline.
-    pub ttl_ms: Option<u64>,
+    pub(crate) ttl_ms: Option<u64>,
     /// The deadline in cluster time, if it has one.
-    pub expires_at: Option<Timestamp>,
+    pub(crate) expires_at: Option<Timestamp>,
     /// Its version.
-    pub version: Version,
+    pub(crate) version: Version,
 }
 
 /// A value was written.
@@ -167,17 +152,6 @@ pub struct Sum {
     pub version: Version,
 }
 
-/// A page of keys. It may be empty even before the end of the scan.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Page {
-    /// The items.
-    pub items: Vec<Item>,
-    /// The next page; `None` at the end.
-    pub cursor: Option<u64>,
-    /// Cluster time from which remaining times to live count.
-    pub now: Timestamp,
-}
-
 /// A page of keys with their types.
 #[derive(Debug)]
 pub(crate) struct KeyPage {
@@ -191,24 +165,24 @@ pub(crate) struct KeyPage {
 }
 
 /// Milliseconds that are left at `now`.
-pub fn remaining(deadline: Option<Timestamp>, now: Timestamp) -> Option<u64> {
+pub(crate) fn remaining(deadline: Option<Timestamp>, now: Timestamp) -> Option<u64> {
     deadline.map(|deadline| deadline.millis_since(now))
 }
 
 /// The names of the consistency modes in every protocol and in the configuration.
 #[derive(Debug)]
-pub struct Consistencies;
+pub(crate) struct Consistencies;
 
 impl Consistencies {
     /// Every mode with its name, the strongest first.
-    pub const ALL: [(&'static str, Consistency); 3] = [
+    pub(crate) const ALL: [(&'static str, Consistency); 3] = [
         ("linearizable", Consistency::Linearizable),
         ("lease", Consistency::Lease),
         ("stale", Consistency::Stale),
     ];
 
     /// The mode of this name.
-    pub fn named(name: &str) -> Option<Consistency> {
+    pub(crate) fn named(name: &str) -> Option<Consistency> {
         Consistencies::ALL.into_iter().find(|(known, _)| *known == name).map(|(_, mode)| mode)
     }
 }

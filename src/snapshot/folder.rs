@@ -138,7 +138,7 @@ impl Folder {
     ///
     /// # Errors
     /// [`Error::Io`] if the folder cannot be listed.
-    pub fn damaged_before(&self, last_log: LogId) -> Result<Vec<Error>, Error> {
+    pub(crate) fn damaged_before(&self, last_log: LogId) -> Result<Vec<Error>, Error> {
         let mut damaged = Vec::new();
         for found in self.list()?.into_iter().filter(|found| found.last_log < last_log) {
             if let Err(error) = self.verify(&found)
@@ -154,7 +154,7 @@ impl Folder {
     ///
     /// # Errors
     /// As [`Folder::load`].
-    pub fn verify_again(&self, found: &Found) -> Result<(), Error> {
+    pub(crate) fn verify_again(&self, found: &Found) -> Result<(), Error> {
         self.shared.valid.lock().remove(&found.path);
         self.verify(found)
     }

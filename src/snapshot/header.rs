@@ -74,7 +74,7 @@ pub struct Meta {
 
 impl Meta {
     /// Longest encoded membership: 1 MiB, thousands of members.
-    pub const MAX_MEMBERSHIP_BYTES: usize = 1 << 20;
+    const MAX_MEMBERSHIP_BYTES: usize = 1 << 20;
 
     /// Checks that the snapshot in `file` belongs to `cluster`.
     pub(super) fn belongs_to(&self, cluster: u128, file: &Path) -> Result<(), Error> {

@@ -120,7 +120,7 @@ pub(crate) fn has_shard(disk: &dyn Disk, path: &Path, shard: ShardId) -> Result<
 ///
 /// # Errors
 /// Those of [`verify`], for the header.
-pub fn level(disk: &dyn Disk, path: &Path) -> Result<Level, Error> {
+pub(crate) fn level(disk: &dyn Disk, path: &Path) -> Result<Level, Error> {
     let archive = Archive::open(disk, path)?;
     let mut levels =
         archive.sections.iter().map(|section| Ok(archive.reader(section)?.header().globals.level));

@@ -74,7 +74,7 @@ enum Held {
 
 impl Garbage {
     /// Whether dropping it takes about as long as handing it to another thread.
-    pub fn is_small(&self) -> bool {
+    pub(crate) fn is_small(&self) -> bool {
         match &self.0 {
             Held::Keyspace(keyspace) => is_small(keyspace),
             Held::Value(_) | Held::Side(_) => false,
@@ -88,7 +88,7 @@ impl Garbage {
 
     /// Shows keys that a FLUSHALL removed: the `most` recent with a deadline, then the `most` recent without one. The
     /// least recent of each come first.
-    pub fn visit_keys(&self, most: usize, visit: &mut dyn FnMut(&[u8])) {
+    pub(crate) fn visit_keys(&self, most: usize, visit: &mut dyn FnMut(&[u8])) {
         let Held::Keyspace(keyspace) = &self.0 else { return };
         for has_deadline in [true, false] {
             keyspace
@@ -120,7 +120,7 @@ pub struct Effects {
     /// Answers to the reads handed to `transact`, in order.
     pub answers: Vec<Answer>,
     /// The first check of the last transaction that did not hold.
-    pub failed_check: Option<FailedCheck>,
+    pub(crate) failed_check: Option<FailedCheck>,
     /// Counts of changes.
     pub changes: Changes,
     /// Drop this on another thread.
@@ -181,7 +181,7 @@ impl Effects {
     }
 
     /// The same without the first `count`.
-    pub fn removals_after(&self, count: usize) -> impl ExactSizeIterator<Item = Removal<'_>> {
+    pub(crate) fn removals_after(&self, count: usize) -> impl ExactSizeIterator<Item = Removal<'_>> {
         let before = count.checked_sub(1).and_then(|last| self.removals.get(last));
         let mut start = before.map_or(0, |entry| entry.key_end);
         self.removals.get(count..).unwrap_or_default().iter().map(move |entry| {

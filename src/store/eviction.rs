@@ -72,7 +72,7 @@ impl Store {
     }
 
     /// Whether a further log entry, even an empty one, would evict towards a lowered limit.
-    pub fn has_more_to_evict(&self) -> bool {
+    pub(crate) fn has_more_to_evict(&self) -> bool {
         Need::over(self.databases.totals(), self.targets(&self.settings)).is_some()
             && self.has_victims(Class::Last)
     }

@@ -94,7 +94,7 @@ impl Store {
 
     /// Looks ahead at the next transactions, if they are single commands; longer ones do so themselves. Returns after
     /// how many transactions to call again, at least 1. Changes nothing.
-    pub fn warm(&self, upcoming: &[Transaction]) -> usize {
+    pub(crate) fn warm(&self, upcoming: &[Transaction]) -> usize {
         if upcoming.len() == 1 {
             return 1;
         }

@@ -52,6 +52,6 @@ pub(super) const CREDENTIAL_STEPS: usize = 64;
 pub(super) const OFFER_MS: u64 = 60_000;
 
 /// An entry's share of `max_bytes`.
-pub fn cost(key: usize, value: usize) -> u64 {
+pub(crate) fn cost(key: usize, value: usize) -> u64 {
     key as u64 + value as u64 + ENTRY_COST
 }

@@ -200,7 +200,7 @@ impl Store {
     }
 
     /// Of those, entries with a deadline.
-    pub fn expiring(&self) -> u64 {
+    pub(crate) fn expiring(&self) -> u64 {
         self.databases.volatile_totals().keys
     }
 

@@ -53,7 +53,7 @@ impl FromStr for Format {
 
 impl Config {
     /// Checks the settings.
-    pub fn validate(&self) -> Result<(), String> {
+    pub(crate) fn validate(&self) -> Result<(), String> {
         self.filter().map(|_| ())
     }
 
@@ -94,7 +94,7 @@ struct Started {
 
 /// Starts to write the logs of this process to `file`, or to standard error. The file is opened for each line, so it can be
 /// rotated. A second call changes nothing.
-pub fn start(config: &Config, file: Option<PathBuf>) -> Result<(), String> {
+pub(crate) fn start(config: &Config, file: Option<PathBuf>) -> Result<(), String> {
     if let Some(file) = &file {
         append_to(file).map_err(|error| format!("cannot open the log file {}: {error}", file.display()))?;
     }
@@ -122,7 +122,7 @@ pub fn start(config: &Config, file: Option<PathBuf>) -> Result<(), String> {
 ///
 /// # Errors
 /// A description of the fault in `level`, or that this process does not log.
-pub fn set_level(level: &str) -> Result<String, String> {
+pub(crate) fn set_level(level: &str) -> Result<String, String> {
     let filter = filter_of(level)?;
     let started = STARTED.get().ok_or("logging is not enabled in this process")?;
     let mut current = started.level.lock();

@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 /// A kind of telemetry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Signal {
+pub(crate) enum Signal {
     /// Spans.
     Traces,
     /// Reports of metrics.
@@ -13,10 +13,10 @@ pub enum Signal {
 
 impl Signal {
     /// All kinds.
-    pub const ALL: [Signal; 2] = [Signal::Traces, Signal::Metrics];
+    pub(crate) const ALL: [Signal; 2] = [Signal::Traces, Signal::Metrics];
 
     /// The name in metrics.
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             Signal::Traces => "traces",
             Signal::Metrics => "metrics",
@@ -36,6 +36,6 @@ pub(super) fn drop_some(signal: Signal, count: u64) {
 
 /// Number of spans, or of reports of metrics, that were lost since the process started: no receiver took
 /// them, or too many were waiting.
-pub fn dropped(signal: Signal) -> u64 {
+pub(crate) fn dropped(signal: Signal) -> u64 {
     DROPPED.get(signal as usize).map_or(0, |dropped| dropped.load(Ordering::Relaxed))
 }

@@ -14,9 +14,10 @@ mod logs;
 mod losses;
 pub mod metrics;
 pub(crate) mod network;
-pub mod otlp;
-pub mod trace;
+pub(crate) mod otlp;
+pub(crate) mod trace;
 
 pub(crate) use deployment::Deployment;
-pub use logs::{Config, Format, set_level, start};
-pub use losses::{Signal, dropped};
+pub use logs::Config;
+pub(crate) use logs::{Format, set_level, start};
+pub(crate) use losses::{Signal, dropped};

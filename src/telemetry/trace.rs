@@ -62,19 +62,19 @@ tokio::task_local! {
 
 /// Names a span of a traced request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Context {
+pub(crate) struct Context {
     trace: TraceId,
     span: SpanId,
 }
 
 impl Context {
     /// Encodes the context for a message to another node.
-    pub fn to_bytes(self) -> Vec<u8> {
+    pub(crate) fn to_bytes(self) -> Vec<u8> {
         [&self.trace.to_bytes()[..], &self.span.to_bytes()].concat()
     }
 
     /// Decodes the context in a message from another node. `None` if the bytes are no context.
-    pub fn from_bytes(bytes: &[u8]) -> Option<Context> {
+    pub(crate) fn from_bytes(bytes: &[u8]) -> Option<Context> {
         let bytes: [u8; CONTEXT_BYTES] = bytes.try_into().ok()?;
         let (trace, span) = bytes.split_first_chunk::<16>()?;
         let span = span.first_chunk::<8>()?;
@@ -88,17 +88,17 @@ impl Context {
 }
 
 /// The span of the request that this task serves, if it is traced.
-pub fn current() -> Option<Context> {
+pub(crate) fn current() -> Option<Context> {
     CURRENT.try_with(|context| *context).ok()
 }
 
 /// The headers with which a client makes its request a part of a trace (W3C Trace Context).
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Parent<'a> {
+pub(crate) struct Parent<'a> {
     /// `traceparent`.
-    pub traceparent: Option<&'a str>,
+    pub(crate) traceparent: Option<&'a str>,
     /// `tracestate`.
-    pub tracestate: Option<&'a str>,
+    pub(crate) tracestate: Option<&'a str>,
 }
 
 impl Extractor for Parent<'_> {
@@ -113,11 +113,6 @@ impl Extractor for Parent<'_> {
     fn keys(&self) -> Vec<&str> {
         vec!["traceparent", "tracestate"]
     }
-}
-
-/// Begins the span of a request, if it is traced. `parent` is called only if requests are traced at all.
-pub fn request<'a>(name: &'static str, parent: impl FnOnce() -> Parent<'a>) -> Option<Span> {
-    Sampled::request(parent)?.begin(name)
 }
 
 /// The decision to trace some work. It comes before the name, which other work then need not build.
@@ -161,42 +156,42 @@ impl Sampled {
 
 /// A part of the work for a traced request. It ends when this is dropped.
 #[derive(Debug)]
-pub struct Span(Box<tracing::Span>);
+pub(crate) struct Span(Box<tracing::Span>);
 
 impl Span {
     /// Begins a span as a child of `parent`.
-    pub fn child(name: &'static str, parent: Context) -> Option<Span> {
+    pub(crate) fn child(name: &'static str, parent: Context) -> Option<Span> {
         Span::linked(name, parent, &[])
     }
 
     /// As [`Span::child`], for work that other requests share.
-    pub fn linked(name: &'static str, parent: Context, others: &[Context]) -> Option<Span> {
+    pub(crate) fn linked(name: &'static str, parent: Context, others: &[Context]) -> Option<Span> {
         let span = Sampled::child(parent)?.begin(name)?;
         others.iter().for_each(|other| span.0.add_link(other.named()));
         Some(span)
     }
 
     /// The context that names this span for other tasks and nodes.
-    pub fn context(&self) -> Context {
+    pub(crate) fn context(&self) -> Context {
         let context = self.0.context();
         let span = context.span();
         Context { trace: span.span_context().trace_id(), span: span.span_context().span_id() }
     }
 
     /// Adds an attribute. Never pass a key or a value of the store.
-    pub fn note(&mut self, name: &'static str, value: impl Into<opentelemetry::Value>) {
+    pub(crate) fn note(&mut self, name: &'static str, value: impl Into<opentelemetry::Value>) {
         self.0.set_attribute(name, value);
     }
 
     /// Marks the work as failed, with the code of the error.
-    pub fn fail(&mut self, code: &'static str) {
+    pub(crate) fn fail(&mut self, code: &'static str) {
         self.note("error.type", code);
         self.0.set_status(Status::error(code));
     }
 
     /// Runs `work` in this span. Its log lines have the ids of trace and span, and [`current`] returns its
     /// context.
-    pub async fn cover<T>(&self, work: impl Future<Output = T>) -> T {
+    pub(crate) async fn cover<T>(&self, work: impl Future<Output = T>) -> T {
         let context = self.context();
         // The highest level, so that the ids are in every log line.
         let logged = tracing::error_span!("request", trace_id = %context.trace, span_id = %context.span);
@@ -206,30 +201,30 @@ impl Span {
 
 /// Consecutive parts of the work for a traced request.
 #[derive(Debug)]
-pub struct Stages {
+pub(crate) struct Stages {
     request: Context,
     stage: Option<Span>,
 }
 
 impl Stages {
     /// Begins the first part, if the request of this task is traced.
-    pub fn begin(name: &'static str) -> Option<Box<Stages>> {
+    pub(crate) fn begin(name: &'static str) -> Option<Box<Stages>> {
         current().map(|request| Stages::of(request, name))
     }
 
     /// Begins the first part of the work for `request`.
-    pub fn of(request: Context, name: &'static str) -> Box<Stages> {
+    pub(crate) fn of(request: Context, name: &'static str) -> Box<Stages> {
         Box::new(Stages { request, stage: Span::child(name, request) })
     }
 
     /// Ends the present part and begins the next.
-    pub fn next(&mut self, name: &'static str) {
+    pub(crate) fn next(&mut self, name: &'static str) {
         self.stage = None;
         self.stage = Span::child(name, self.request);
     }
 
     /// The context of the request.
-    pub fn request(&self) -> Context {
+    pub(crate) fn request(&self) -> Context {
         self.request
     }
 }
@@ -297,10 +292,11 @@ mod tests {
     async fn a_span_has_the_warnings_of_its_request() {
         let _subscriber = tracing::subscriber::set_default(tracing_subscriber::registry().with(layer()));
         let mut finished = begin(Sampler::ParentBased(Box::new(Sampler::AlwaysOff)), 8);
-        assert!(request("get", Parent::default).is_none());
+        assert!(Sampled::request(Parent::default).and_then(|sampled| sampled.begin("get")).is_none());
         let traceparent = Some("00-00000000000000000000000000000007-00000000000000ff-01");
-        let span =
-            request("set", || Parent { traceparent, tracestate: None }).expect("the client asks for it");
+        let span = Sampled::request(|| Parent { traceparent, tracestate: None })
+            .and_then(|sampled| sampled.begin("set"))
+            .expect("the client asks for it");
         let work = async {
             tracing::info!("audit");
             tracing::warn!("the disk is slow");

@@ -16,11 +16,11 @@ use crate::text::UndoCommand;
 
 /// The node's listener for Redis clients.
 #[derive(Clone, Copy, Debug)]
-pub struct Redis {
+pub(crate) struct Redis {
     /// The address that it has bound.
-    pub address: SocketAddr,
+    pub(crate) address: SocketAddr,
     /// Whether it speaks TLS only.
-    pub is_encrypted: bool,
+    pub(crate) is_encrypted: bool,
 }
 
 /// Runs a command that the Redis front-end answers by itself, such as INFO or SCAN. Returns its reply in RESP2.

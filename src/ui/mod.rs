@@ -47,6 +47,5 @@ mod stats;
 mod visit;
 mod words;
 
-pub(crate) use context::NodeCommands;
-pub use context::Redis;
-pub use pages::Pages;
+pub(crate) use context::{NodeCommands, Redis};
+pub(crate) use pages::Pages;

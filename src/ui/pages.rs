@@ -21,7 +21,7 @@ use crate::text::UndoCommand;
 const REMEMBERED_S: u32 = 365 * 24 * 3_600;
 
 /// All pages of the dashboard.
-pub struct Pages {
+pub(crate) struct Pages {
     context: Arc<Context>,
 }
 

@@ -57,9 +57,9 @@ impl Default for Config {
 
 impl Config {
     /// The shortest segment.
-    pub const SEGMENT_BYTES_MIN: u64 = 4 << 10;
+    const SEGMENT_BYTES_MIN: u64 = 4 << 10;
     /// The longest segment.
-    pub const SEGMENT_BYTES_MAX: u64 = 1 << 30;
+    const SEGMENT_BYTES_MAX: u64 = 1 << 30;
 
     /// The longest time of acknowledged writes that a power cut can lose in interval mode.
     pub(crate) fn loss_window(&self) -> Duration {
@@ -70,7 +70,7 @@ impl Config {
     ///
     /// # Errors
     /// [`Error::Invalid`] naming the setting.
-    pub fn validate(&self) -> Result<(), Error> {
+    pub(crate) fn validate(&self) -> Result<(), Error> {
         if !(Config::SEGMENT_BYTES_MIN..=Config::SEGMENT_BYTES_MAX).contains(&self.segment_bytes) {
             return Err(Error::invalid("segment_bytes must be from 4 KiB to 1 GiB"));
         }

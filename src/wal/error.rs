@@ -100,7 +100,7 @@ impl Error {
     }
 
     /// Whether the process had no free file descriptor. That says nothing about the disk.
-    pub fn is_lack_of_files(&self) -> bool {
+    pub(crate) fn is_lack_of_files(&self) -> bool {
         match self {
             Error::Io { source, .. } => disk::is_lack_of_files(source),
             _ => false,

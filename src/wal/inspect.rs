@@ -143,7 +143,7 @@ pub fn verify(disk: &dyn Disk, dir: &Path) -> Result<(Vec<SegmentReport>, Vec<Fi
 }
 
 /// Whether a file with this name belongs to a log.
-pub fn is_of_log(name: &str) -> bool {
+pub(crate) fn is_of_log(name: &str) -> bool {
     sequence_of(name).is_some() || name == closed::NAME
 }
 

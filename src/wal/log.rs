@@ -85,7 +85,7 @@ impl Wal {
     ///
     /// # Errors
     /// As [`Wal::open`].
-    pub fn open_surveyed(
+    pub(crate) fn open_surveyed(
         disk: Arc<dyn Disk>,
         dir: &Path,
         identity: Identity,
@@ -260,7 +260,7 @@ impl Wal {
 
     /// The last index of a group that may be purged while segments with at least `keep_bytes` of records
     /// stay; `None` if the log is shorter than that.
-    pub fn index_behind(&self, group: u16, keep_bytes: u64) -> Option<u64> {
+    pub(crate) fn index_behind(&self, group: u16, keep_bytes: u64) -> Option<u64> {
         self.inner(|inner| inner.index_behind(group, keep_bytes))
     }
 
@@ -338,7 +338,7 @@ impl Wal {
     }
 
     /// The size of the disk that holds the log; 0 if it is not known.
-    pub fn disk_bytes(&self) -> u64 {
+    pub(crate) fn disk_bytes(&self) -> u64 {
         self.disk_space().size_bytes
     }
 
@@ -353,12 +353,12 @@ impl Wal {
     }
 
     /// Whether the next segment cannot be created at present.
-    pub fn lacks_segment(&self) -> bool {
+    pub(crate) fn lacks_segment(&self) -> bool {
         self.handle.spares.outlook().1
     }
 
     /// How often the log has run short of a resource since it was opened.
-    pub fn lacks(&self) -> u64 {
+    pub(crate) fn lacks(&self) -> u64 {
         self.handle.spares.lacks()
     }
 

@@ -69,16 +69,20 @@ mod values;
 mod window;
 mod writer;
 
-pub use admission::{Admission, Grant, Urgency, append_bytes};
+pub(crate) use admission::Grant;
+pub use admission::{Admission, Urgency, append_bytes};
 pub(crate) use closed::Closed;
 pub use config::{Config, Durability};
 pub use error::Error;
 pub(crate) use frozen::Frozen;
 pub(crate) use head::is_segment;
-pub use inspect::{Finding, Kind, Line, SegmentReport, inspect, is_blank, is_of_log, verify};
+pub(crate) use inspect::is_of_log;
+pub use inspect::{Kind, Line, inspect, is_blank, verify};
 pub use log::Wal;
-pub use shared::Callback;
+pub(crate) use shared::Callback;
 pub use spares::{Lack, Room};
-pub use stats::{BATCH_BOUNDS, FSYNC_BOUNDS_US, Histogram, Span, Stats};
-pub use survey::Survey;
+#[cfg(test)]
+pub(crate) use stats::FSYNC_BOUNDS_US;
+pub(crate) use stats::{Histogram, Stats};
+pub(crate) use survey::Survey;
 pub use values::{Entry, GroupState, Identity, LogId, Vote};

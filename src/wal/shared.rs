@@ -22,7 +22,7 @@ const MIN_UNAPPLIED_BYTES: usize = 4 << 20;
 
 /// Called once with the result of an operation: `Ok` when it is durable, or in interval mode when it is
 /// written. The writer calls it, so it must be quick and must not wait for the log.
-pub type Callback = Box<dyn FnOnce(Result<(), Error>) + Send>;
+pub(crate) type Callback = Box<dyn FnOnce(Result<(), Error>) + Send>;
 
 /// A queued operation and its callback.
 pub(super) struct Op {

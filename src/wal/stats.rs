@@ -6,13 +6,14 @@ use super::config::Durability;
 use crate::telemetry::metrics::Distribution;
 
 /// Upper bounds of the buckets for fsync times in microseconds: 1-2-5 from 50 us to 5 s.
-pub const FSYNC_BOUNDS_US: [u64; 16] = [
+pub(crate) const FSYNC_BOUNDS_US: [u64; 16] = [
     50, 100, 200, 500, 1_000, 2_000, 5_000, 10_000, 20_000, 50_000, 100_000, 200_000, 500_000, 1_000_000,
     2_000_000, 5_000_000,
 ];
 
 /// Upper bounds of the buckets for entries per batch.
-pub const BATCH_BOUNDS: [u64; 16] = [0, 1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1024, 2048, 4096, 8192, 16384];
+pub(crate) const BATCH_BOUNDS: [u64; 16] =
+    [0, 1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1024, 2048, 4096, 8192, 16384];
 
 /// A distribution: the number of values in each bucket. A bucket holds the values above the bound before it,
 /// up to its own.
@@ -44,7 +45,7 @@ impl Histogram {
     }
 
     /// The same values in the form for metrics.
-    pub fn distribution(&self) -> Distribution {
+    pub(crate) fn distribution(&self) -> Distribution {
         Distribution { bounds: self.bounds, counts: self.counts.to_vec(), sum: self.sum }
     }
 
@@ -60,7 +61,7 @@ pub struct Span {
     /// The group.
     pub group: u16,
     /// Index of its first entry here.
-    pub first_index: u64,
+    pub(crate) first_index: u64,
     /// Index of its last entry.
     pub last_index: u64,
 }
@@ -81,9 +82,9 @@ pub struct Stats {
     /// Durations of `fdatasync` in microseconds. Its count is the number of syncs.
     pub fsync_us: Histogram,
     /// Entries in each batch. A batch shares one write and at most one sync.
-    pub batch_entries: Histogram,
+    pub(crate) batch_entries: Histogram,
     /// Truncations that removed something.
-    pub truncations: u64,
+    pub(crate) truncations: u64,
     /// Torn ends found when the log was opened: 0 or 1.
     pub torn_ends: u64,
     /// The durability mode.

@@ -29,7 +29,7 @@ use super::window::Window;
 
 /// A surveyed log. The survey has changed nothing.
 #[derive(Debug, Default)]
-pub struct Survey {
+pub(crate) struct Survey {
     /// The heads of the segments in use, and the offset at which the records of each end.
     pub(super) segments: Vec<(Head, u32)>,
     /// For each of them, the offset up to which its records prove a sync.
@@ -65,7 +65,7 @@ impl Survey {
     ///
     /// # Errors
     /// Those with which `open` would refuse the log.
-    pub fn of(disk: &dyn Disk, dir: &Path, identity: &Identity) -> Result<Survey, Error> {
+    pub(crate) fn of(disk: &dyn Disk, dir: &Path, identity: &Identity) -> Result<Survey, Error> {
         match disk.exists(dir).map_err(|error| Error::io("look for", dir, error))? {
             true => survey(disk, dir, Some(identity), Appends::None),
             false => Ok(Survey { blank: true, ..Survey::default() }),
@@ -101,7 +101,7 @@ impl Survey {
     }
 
     /// The state of a group.
-    pub fn state(&self, group: u16) -> GroupState {
+    pub(crate) fn state(&self, group: u16) -> GroupState {
         self.groups.get(&group).map(|group| group.state).unwrap_or_default()
     }
 }

@@ -51,7 +51,7 @@ pub struct Entry {
 
 impl Entry {
     /// The longest payload that is accepted. The largest transaction is 16 MiB before encoding.
-    pub const PAYLOAD_BYTES_MAX: usize = 32 << 20;
+    pub(super) const PAYLOAD_BYTES_MAX: usize = 32 << 20;
 }
 
 /// The state of one group.

@@ -12,5 +12,4 @@ pub(crate) use census::{Census, REPORT_INTERVAL, Report};
 pub(crate) use context::{InfoSource, Leader, stopped};
 pub(crate) use tap::Tap;
 pub(crate) use turns::{Turn, Turns};
-pub use watchdog::ScriptConfig;
-pub(crate) use watchdog::{ScriptLimits, ScriptStops, Watchdog};
+pub(crate) use watchdog::{ScriptConfig, ScriptLimits, ScriptStops, Watchdog};

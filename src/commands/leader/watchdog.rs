@@ -19,7 +19,7 @@ const SHORT_TIME: Duration = Duration::from_millis(500);
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ScriptConfig {
     /// Maximum time of a script, or of all scripts of a transaction.
-    pub max_time: Duration,
+    pub(crate) max_time: Duration,
     /// Maximum memory of a script.
     pub max_memory_bytes: usize,
 }

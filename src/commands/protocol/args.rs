@@ -7,7 +7,7 @@ use super::request::Request;
 use crate::model::{Database, Key};
 
 /// Parses a number in the store's format: no sign but `-`, no leading zeros.
-pub fn integer(value: &[u8]) -> Option<i64> {
+pub(crate) fn integer(value: &[u8]) -> Option<i64> {
     let digits = value.strip_prefix(b"-").unwrap_or(value);
     let is_plain = match digits {
         [] => false,

@@ -9,12 +9,12 @@ mod request;
 mod tokens;
 mod words;
 
-pub use args::integer;
-pub(crate) use args::{Args, float, lenient_float};
+pub(crate) use args::{Args, float, integer, lenient_float};
 pub(crate) use double::Double;
 pub(crate) use failure::Failure;
 pub(crate) use output::{Output, Protocol, Tail, WriteElement, error_code};
+pub(crate) use request::Request;
+pub use request::Requests;
 pub(crate) use request::Span;
-pub use request::{Request, Requests};
 pub(crate) use tokens::{Token, Tokens};
 pub(crate) use words::split_words;

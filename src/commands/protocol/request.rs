@@ -108,9 +108,4 @@ impl<'a> Request<'a> {
     pub(crate) fn in_database(self, database: Database) -> Request<'a> {
         Request { database, ..self }
     }
-
-    /// A copy of the request in its own memory.
-    pub fn detached(self) -> Requests {
-        Requests::of(&self.words(0).collect::<Vec<_>>())
-    }
 }

@@ -12,7 +12,7 @@ use super::fields::field_name;
 use crate::text::BOM;
 
 /// Reads one document. The error [is of data](serde_json::Error::is_data) if an object has a name twice.
-pub fn json(text: &[u8]) -> Result<Value, serde_json::Error> {
+pub(crate) fn json(text: &[u8]) -> Result<Value, serde_json::Error> {
     // RFC 8259 lets a parser ignore the byte order mark.
     let text = text.strip_prefix(BOM.as_bytes()).unwrap_or(text);
     serde_json::from_slice::<Distinct>(text).map(|Distinct(value)| value)

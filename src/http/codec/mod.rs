@@ -21,7 +21,7 @@ mod word;
 pub(crate) use accept::{AcceptsEvents, EVENTS, Form, OCTETS, Octets, TEXT};
 pub(crate) use coding::{BYTES_FIELD, Coding, JSON};
 pub(crate) use cookies::{is_secure, session, set_session};
-pub use distinct::json;
+pub(crate) use distinct::json;
 pub(crate) use elements::json_elements;
 pub(crate) use etag::{EntityTag, NOT_MODIFIED, described, tag, version_headers};
 pub(crate) use fields::{field_name, parsed};

@@ -22,13 +22,13 @@ use crate::service::Gate;
 const CONNECTIONS: usize = 64;
 
 /// Serves the administration of the node from its own machine.
-pub struct AdminSocket {
+pub(crate) struct AdminSocket {
     gate: Arc<Gate>,
 }
 
 impl AdminSocket {
     /// Administers the service behind `gate`.
-    pub fn new(gate: Arc<Gate>) -> AdminSocket {
+    pub(crate) fn new(gate: Arc<Gate>) -> AdminSocket {
         AdminSocket { gate }
     }
 

@@ -106,7 +106,7 @@ impl Default for Config {
 
 impl Config {
     /// Checks the settings. The error names the wrong one.
-    pub fn validate(&self) -> Result<(), String> {
+    pub(crate) fn validate(&self) -> Result<(), String> {
         if !(1..=1_000_000).contains(&self.max_connections) {
             return Err("http.max_connections must be from 1 to 1000000".to_owned());
         }
@@ -131,10 +131,10 @@ impl Config {
 }
 
 /// The versions of HTTP that a client may choose from under TLS, by their names in ALPN.
-pub const TLS_PROTOCOLS: &[&str] = &["h2", "http/1.1"];
+pub(crate) const TLS_PROTOCOLS: &[&str] = &["h2", "http/1.1"];
 
 /// A bound listener.
-pub struct Server {
+pub(crate) struct Server {
     port: Port,
     config: Config,
     pages: Option<BoxEndpoint<'static>>,
@@ -144,7 +144,7 @@ pub struct Server {
 
 impl Server {
     /// Binds the listener of the API; with `tls`, it speaks HTTPS only. Fails if the address is in use or not this machine's.
-    pub async fn bind(config: Config, tls: Option<Arc<ServerTls>>) -> io::Result<Server> {
+    pub(crate) async fn bind(config: Config, tls: Option<Arc<ServerTls>>) -> io::Result<Server> {
         Ok(Server {
             port: Port::bind(config.listen, tls)?,
             config,
@@ -155,7 +155,7 @@ impl Server {
     }
 
     /// Binds the listener of the probes at `address`.
-    pub async fn bind_probes(address: SocketAddr, config: Config) -> io::Result<Server> {
+    pub(crate) async fn bind_probes(address: SocketAddr, config: Config) -> io::Result<Server> {
         let config = Config { max_connections: PROBE_CONNECTIONS, ..config };
         Ok(Server {
             port: Port::bind(address, None)?,
@@ -177,7 +177,7 @@ impl Server {
     }
 
     /// Lets `pages` answer the paths that the API does not have.
-    pub fn with_pages(self, pages: BoxEndpoint<'static>) -> Server {
+    pub(crate) fn with_pages(self, pages: BoxEndpoint<'static>) -> Server {
         Server { pages: Some(pages), ..self }
     }
 
@@ -188,13 +188,13 @@ impl Server {
     }
 
     /// The address of the listener, with the real port if the configuration says 0.
-    pub fn address(&self) -> SocketAddr {
+    pub(crate) fn address(&self) -> SocketAddr {
         self.port.address()
     }
 
     /// Answers requests of the API until `stop` ends. Then it accepts no more connections, closes idle ones, finishes
     /// running requests for at most `patience`, and returns.
-    pub async fn serve(mut self, gate: Arc<Gate>, stop: impl Future<Output = ()>, patience: Duration) {
+    pub(crate) async fn serve(mut self, gate: Arc<Gate>, stop: impl Future<Output = ()>, patience: Duration) {
         let Config { default_consistency, body_timeout, .. } = self.config;
         let dismissal = gate.dismissal();
         let memory = gate.memory().clone();
@@ -214,7 +214,12 @@ impl Server {
     }
 
     /// As [`Server::serve`], but answers probes only.
-    pub async fn serve_probes(self, gate: Arc<Gate>, stop: impl Future<Output = ()>, patience: Duration) {
+    pub(crate) async fn serve_probes(
+        self,
+        gate: Arc<Gate>,
+        stop: impl Future<Output = ()>,
+        patience: Duration,
+    ) {
         self.run(Ops::new(gate), None, Arc::default(), stop, patience).await;
     }
 

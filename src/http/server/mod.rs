@@ -24,10 +24,11 @@ mod routes;
 mod site_policy;
 mod span;
 
-pub use admin_socket::AdminSocket;
-pub use hosts::Hosts;
-pub use listener::{Config, Server, TLS_PROTOCOLS};
+pub(crate) use admin_socket::AdminSocket;
+pub(crate) use hosts::Hosts;
+pub use listener::Config;
+pub(crate) use listener::{Server, TLS_PROTOCOLS};
 pub(crate) use origins::Origins;
-pub use proxy::Proxies;
+pub(crate) use proxy::Proxies;
 #[cfg(test)]
 pub(crate) use router::Router;

@@ -217,9 +217,10 @@ async fn with_user(disk: Faulty) -> (Arc<Gate>, String, Node) {
     let kv = Kv::new(node.clone(), config, None);
     let (name, password, permissions) = (NAME.to_owned(), Some(PASSWORD.into()), Permissions::ALL);
     let new = NewUser { name, password, permissions };
-    let user = kv.add_user(&Principal::Anonymous.into(), new).await.expect("the first user").name;
+    let user = kv.accounts.add_user(&(&Principal::Anonymous).into(), new).await.expect("the first user").name;
     let token = NewToken { label: "it".to_owned(), permissions: Permissions::ALL, lifetime: None };
-    let (_, token) = kv.create_token(&Principal::Node.into(), Some(&user), token).await.expect("a token");
+    let (_, token) =
+        kv.accounts.create_token(&(&Principal::Node).into(), Some(&user), token).await.expect("a token");
     let gate = Arc::new(Gate::new());
     gate.open(kv);
     (gate, format!("Bearer {}", token.0), node)

@@ -130,7 +130,7 @@ impl Permissions {
     }
 
     /// Another role on the same keys. An admin has all keys.
-    pub fn with_role(&self, role: Role) -> Permissions {
+    pub(crate) fn with_role(&self, role: Role) -> Permissions {
         if role == Role::Admin { Permissions::ALL } else { Permissions { role, ..self.clone() } }
     }
 
@@ -158,7 +158,7 @@ impl Permissions {
     }
 
     /// Whether these allow `access` to a key.
-    pub fn allow(&self, access: Access, key: &[u8]) -> bool {
+    pub(crate) fn allow(&self, access: Access, key: &[u8]) -> bool {
         let covers = |(at, grant): (usize, &Grant)| {
             grant.access >= access
                 && key.starts_with(&grant.prefix)
@@ -174,7 +174,7 @@ impl Permissions {
     }
 
     /// Whether these allow `access` to every key.
-    pub fn allow_all(&self, access: Access) -> bool {
+    pub(crate) fn allow_all(&self, access: Access) -> bool {
         self.allow_in_general(access) && self.grants.is_empty()
     }
 

@@ -43,7 +43,7 @@ impl CredentialKind {
         [CredentialKind::Session, CredentialKind::Remembered, CredentialKind::Token];
 
     /// Whether it belongs to a browser.
-    pub fn is_session(self) -> bool {
+    pub(crate) fn is_session(self) -> bool {
         self != CredentialKind::Token
     }
 }
@@ -70,9 +70,9 @@ pub struct Credential {
     /// Its permissions, limited by those of its user.
     pub permissions: Permissions,
     /// Cluster time at which it was made.
-    pub created_at: Timestamp,
+    pub(crate) created_at: Timestamp,
     /// Cluster time of the last noted use. Not every use is noted.
-    pub used_at: Timestamp,
+    pub(crate) used_at: Timestamp,
     /// When it ends.
     pub expires_at: Option<Timestamp>,
     /// It ends earlier when unused for this long.

@@ -15,9 +15,12 @@ mod principal;
 mod restrictions;
 mod user;
 
-pub use access::{Access, Grant, PermissionError, Permissions, Role, UnknownRole};
+pub(crate) use access::PermissionError;
+pub use access::{Access, Grant, Permissions, Role};
 pub use change::{AccountChange, Accounted, NewCredential};
-pub use credential::{Credential, CredentialId, CredentialKind, SecretHash};
+pub(crate) use credential::Credential;
+pub use credential::{CredentialId, CredentialKind, SecretHash};
 pub use principal::{Denial, Principal};
 pub(crate) use restrictions::{AllKeys, Channels, Restrictions};
-pub use user::{NameError, PasswordHash, User, UserId, UserName};
+pub(crate) use user::User;
+pub use user::{PasswordHash, UserId, UserName};

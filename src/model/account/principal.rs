@@ -27,7 +27,7 @@ pub enum Principal {
 
 impl Principal {
     /// No login, where a login is required. No user has this id, so it may never do anything.
-    pub const STRANGER: Principal = Principal::Password { user: UserId(0), epoch: 0 };
+    pub(crate) const STRANGER: Principal = Principal::Password { user: UserId(0), epoch: 0 };
 }
 
 /// Why a request is denied.

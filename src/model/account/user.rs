@@ -133,7 +133,7 @@ pub struct User {
     /// Grows with each new password. Principals with a lower epoch are no longer known.
     pub epoch: u64,
     /// Cluster time at which they were added.
-    pub created_at: Timestamp,
+    pub(crate) created_at: Timestamp,
 }
 
 impl User {

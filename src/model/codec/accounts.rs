@@ -19,7 +19,7 @@ use crate::model::{
 
 /// A user, a session or a token.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum AccountRecord {
+pub(crate) enum AccountRecord {
     /// A user.
     User(Arc<User>),
     /// A session or a token.
@@ -37,7 +37,7 @@ impl AccountRecord {
 }
 
 /// Encodes an account record.
-pub fn encode_account(record: &AccountRecord) -> Vec<u8> {
+pub(crate) fn encode_account(record: &AccountRecord) -> Vec<u8> {
     let mut out = Writer(Vec::with_capacity(256), Level::ACCOUNTS);
     match record {
         AccountRecord::User(user) => out.user(user),
@@ -47,7 +47,7 @@ pub fn encode_account(record: &AccountRecord) -> Vec<u8> {
 }
 
 /// Decodes an account record.
-pub fn decode_account(bytes: &Bytes) -> Result<AccountRecord, DecodeError> {
+pub(crate) fn decode_account(bytes: &Bytes) -> Result<AccountRecord, DecodeError> {
     let mut input = Reader { bytes, offset: 0, level: Level::ACCOUNTS };
     let parts = input.array("an account")?;
     let record = match (input.code("a kind of account")?, parts) {

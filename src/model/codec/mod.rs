@@ -61,8 +61,8 @@ mod tags;
 #[cfg(test)]
 mod tests;
 
-pub use accounts::{AccountRecord, decode_account, encode_account};
-pub use decode::DecodeError;
+pub(crate) use accounts::{AccountRecord, decode_account, encode_account};
+pub(crate) use decode::DecodeError;
 pub use encode::encode;
 pub(crate) use encode::encode_tagged;
 pub(crate) use round::{decode_any, encode_round};

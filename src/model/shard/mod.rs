@@ -7,8 +7,7 @@ mod slots;
 mod state;
 
 pub(crate) use catalog::{Address, Catalog, Move, Phase, Shard, ShardId};
-pub use change::ShardChange;
-pub(crate) use change::{AccountsCopy, Attempt, Import, Imported, Operation};
+pub(crate) use change::{AccountsCopy, Attempt, Import, Imported, Operation, ShardChange};
 pub(crate) use rules::{Placement, Rule, Rules};
 pub(crate) use slots::{HashSlot, SlotRange, SlotSet};
 pub(crate) use state::{ShardState, Transfer};

@@ -67,7 +67,7 @@ pub struct Gone {
 }
 
 /// The table of recent removals.
-pub struct Removals {
+pub(crate) struct Removals {
     table: Mutex<Table>,
     hasher: RandomState,
 }
@@ -113,7 +113,7 @@ impl Drop for TrackedKey {
 
 /// How much of an entry's effects is noted already.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Noted {
+pub(crate) struct Noted {
     removals: usize,
     garbage: usize,
     cleared: u64,
@@ -150,7 +150,7 @@ impl Removals {
     }
 
     /// Notes the removals of an entry that are not in `noted` yet. Costs nothing if there are none.
-    pub fn note(&self, effects: &Effects, noted: &mut Noted, at: Timestamp) {
+    pub(crate) fn note(&self, effects: &Effects, noted: &mut Noted, at: Timestamp) {
         for database in effects.swapped() {
             self.table.lock().swaps[database.index()] = effects.position();
         }
@@ -197,7 +197,7 @@ impl Removals {
     }
 
     /// The last removal of a key, if the table remembers it.
-    pub fn find(&self, key: &Key) -> Option<Gone> {
+    pub(crate) fn find(&self, key: &Key) -> Option<Gone> {
         self.record(key).map(|Record { reason, index, at, .. }| Gone { reason, index, at })
     }
 

@@ -554,7 +554,7 @@ mod tests {
             let round = Round { base: base.clone(), mutations: vec![add] };
             let bytes = codec::encode_round(&tags, Level::TAGS, Timestamp(index), &[], &round);
             let id = from_wal(wal::LogId { term: 1, leader: 0, index });
-            let yielding = (&crate::raft::Cooperative as &dyn YieldPolicy, &mut 0);
+            let yielding = (&crate::raft::options::Cooperative as &dyn YieldPolicy, &mut 0);
             replica
                 .apply(&id, &Proposal::replicated(bytes), &mut effects, yielding)
                 .await
@@ -573,7 +573,7 @@ mod tests {
             let round = Round { base: replica.store.read().base(), mutations: vec![add] };
             let staged = codec::encode_round(&Tags::default(), Level::TAGS, Timestamp(1), &[], &round);
             let id = |index| from_wal(wal::LogId { term: 1, leader: 0, index });
-            let yielding = &crate::raft::Cooperative;
+            let yielding = &crate::raft::options::Cooperative;
             replica.apply_other(&id(1), None);
             let part = Proposal::replicated(codec::encode_parts(staged).next().expect("a part"));
             replica.apply(&id(2), &part, &mut effects, (yielding, &mut 0)).await.expect("it can be read");
@@ -603,7 +603,7 @@ mod tests {
         };
         let delete = |name| Command::Delete { key: key(name), condition: Condition::Always };
         let (id, proposal) = entry(1, vec![set("a"), set("b")]);
-        let yielding = &crate::raft::Cooperative;
+        let yielding = &crate::raft::options::Cooperative;
         replica.apply(&id, &proposal, &mut effects, (yielding, &mut 0)).await.expect("it can be read");
         effects.clear();
         assert_eq!((replica.begun_index(), replica.applied_index()), (1, 1));

@@ -35,9 +35,9 @@ const DURATION_BOUNDS_MS: &[u64] =
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct SnapshotFile {
     /// Path of the file.
-    pub path: PathBuf,
+    pub(crate) path: PathBuf,
     /// Length of the file.
-    pub bytes: u64,
+    pub(crate) bytes: u64,
 }
 
 /// A snapshot as openraft knows it.

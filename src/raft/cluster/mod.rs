@@ -23,4 +23,4 @@ pub(crate) use disks::VoterDisks;
 pub(crate) use latency::{Latencies, Latency, NOT_APPLIED};
 pub(crate) use membership::{Members, MembersConfig, elected_term};
 pub(crate) use notices::{NO_QUORUM_ADVICE, Notices};
-pub use overview::{Cluster, MemberStatus};
+pub(crate) use overview::{Cluster, MemberStatus};

@@ -63,7 +63,7 @@ pub struct MemberStatus {
     /// Whether it votes.
     pub is_voter: bool,
     /// Whether its configuration says that it never votes.
-    pub is_learner_by_role: bool,
+    pub(crate) is_learner_by_role: bool,
     /// Time since its last answer, or since the leader began to lead if that was later. A pause of the heartbeats
     /// does not count. `None` if this view is not the leader's.
     pub silent: Option<Duration>,
@@ -76,13 +76,13 @@ pub struct MemberStatus {
     /// The last entry after which its state was compared and right.
     pub agreed_index: Option<u64>,
     /// Whether its state differs from the majority's.
-    pub has_diverged: bool,
+    pub(crate) has_diverged: bool,
     /// Why the leader cannot reach it, or why it takes no entries.
     pub trouble: Option<String>,
     /// Whether its disk is full.
     pub is_out_of_disk: bool,
     /// Free bytes of its disk, if known.
-    pub free_disk_bytes: Option<u64>,
+    pub(crate) free_disk_bytes: Option<u64>,
 }
 
 impl Members {

@@ -18,7 +18,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::replay::Replay;
-use super::restore::{Created, Restored, Source, create};
+use super::restore::{Created, Source, create};
 use crate::clock::Clock;
 use crate::directory::{ADMIN_SOCKET, Directory, RECOVERY, REDIS_RECORD};
 use crate::disk::{Ballast, Disk};

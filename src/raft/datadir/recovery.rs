@@ -217,7 +217,7 @@ fn recovery_from(loaded: Option<Loaded>) -> Result<Recovery, OpenError> {
 ///
 /// # Errors
 /// The configuration key of the first file that cannot be used, and the reason.
-pub fn check_files(
+pub(crate) fn check_files(
     disk: &Arc<dyn Disk>,
     peer: &PeerConfig,
     restore_from: Option<&Restore>,

@@ -58,7 +58,7 @@ pub struct Restored {
 }
 
 /// A new cluster, and its id as a shard if it must be readmitted.
-pub type Created = (Restored, Option<ShardId>);
+pub(crate) type Created = (Restored, Option<ShardId>);
 
 /// Turns `data_dir`, which must be empty or missing, into the sole voter of a new cluster with the content of
 /// a backup. With a shard, it restores only that one; otherwise the shards are merged. Calls `progress` now and

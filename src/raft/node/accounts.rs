@@ -24,19 +24,19 @@ impl Node {
     }
 
     /// Passes the accounts to `look` as this node has them, which may be behind.
-    pub fn known_accounts<T>(&self, look: impl FnOnce(&Accounts, Timestamp) -> T) -> T {
+    pub(crate) fn known_accounts<T>(&self, look: impl FnOnce(&Accounts, Timestamp) -> T) -> T {
         let now = self.now();
         let store = self.group.replica.store.read();
         look(store.accounts(), store.now().max(now))
     }
 
     /// Whether there are users as far as this node knows. If so, everybody has to log in.
-    pub fn has_users(&self) -> bool {
+    pub(crate) fn has_users(&self) -> bool {
         self.group.replica.has_users()
     }
 
     /// Whether this node leads with a quorum, or has heard a leader within this time.
-    pub fn has_heard_leader(&self, within: Duration) -> bool {
+    pub(crate) fn has_heard_leader(&self, within: Duration) -> bool {
         self.group.leader.is_alone() || self.contact().has_heard(within)
     }
 }

@@ -236,7 +236,7 @@ impl Node {
     ///
     /// # Errors
     /// As [`Node::read`].
-    pub async fn barrier(
+    pub(crate) async fn barrier(
         &self,
         consistency: Consistency,
         deadline: Instant,
@@ -314,7 +314,7 @@ impl Node {
     }
 
     /// Notes the use of the values in an answer, for the LRU order.
-    pub fn note_use(&self, answer: &Answer) {
+    pub(crate) fn note_use(&self, answer: &Answer) {
         match answer {
             Answer::Value(Some(found)) | Answer::Collection(found) if found.slot != Found::ELSEWHERE => {
                 self.group.touches.note(Touch { slot: found.slot, version: found.version });
@@ -330,7 +330,7 @@ impl Node {
     }
 
     /// Why an absent key was last removed, if this node remembers.
-    pub fn gone(&self, key: &Key) -> Option<Gone> {
+    pub(crate) fn gone(&self, key: &Key) -> Option<Gone> {
         self.group.replica.removals.find(key)
     }
 

@@ -45,7 +45,11 @@ impl Node {
     ///
     /// # Errors
     /// See [`ClusterError`]. The same holds for all operations here.
-    pub async fn add_member(&self, address: String, deadline: Instant) -> Result<NodeId, ClusterError> {
+    pub(crate) async fn add_member(
+        &self,
+        address: String,
+        deadline: Instant,
+    ) -> Result<NodeId, ClusterError> {
         self.run_admin_task(AdminTask::Add(address), deadline).await
     }
 
@@ -55,7 +59,11 @@ impl Node {
     }
 
     /// Makes a learner a voter.
-    pub async fn promote_member(&self, node: NodeId, deadline: Instant) -> Result<NodeId, ClusterError> {
+    pub(crate) async fn promote_member(
+        &self,
+        node: NodeId,
+        deadline: Instant,
+    ) -> Result<NodeId, ClusterError> {
         self.run_admin_task(AdminTask::Promote(node.0), deadline).await
     }
 

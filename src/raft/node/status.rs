@@ -97,7 +97,7 @@ impl Node {
     }
 
     /// The length of a value in this node's copy, without a barrier. 0 if `principal` sees no such key.
-    pub fn known_length(&self, principal: &Principal, key: &Key) -> u64 {
+    pub(crate) fn known_length(&self, principal: &Principal, key: &Key) -> u64 {
         let store = self.group.replica.store.read();
         match store.read_for(principal, store.now(), &Query::Describe(key.clone())) {
             Answer::Item(Some(item)) => item.size,

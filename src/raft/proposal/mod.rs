@@ -15,6 +15,5 @@ pub(crate) use budget::{Budget, BudgetShare};
 pub(crate) use client::{CLIENT_CHECK_INTERVAL, Liveness, WriteOptions, wait_or_withdraw};
 pub(crate) use held::{Evaluated, Held, RoundSender};
 pub(crate) use packing::{InFlight, InFlightSlot, Packing, ParcelKind, Ticket};
-pub use proposals::Reply;
-pub(crate) use proposals::{Batch, Caller, Pending, Proposal, ReplySender, WriteResult};
+pub(crate) use proposals::{Batch, Caller, Pending, Proposal, Reply, ReplySender, WriteResult};
 pub(crate) use wakeup::{Wakeup, gather};

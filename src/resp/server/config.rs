@@ -109,7 +109,7 @@ impl Config {
     }
 
     /// Checks the settings. The error names the wrong one.
-    pub fn validate(&self) -> Result<(), String> {
+    pub(crate) fn validate(&self) -> Result<(), String> {
         for (key, address) in
             [("resp.advertise", &self.advertise), ("resp.cluster_advertise", &self.cluster_advertise)]
         {

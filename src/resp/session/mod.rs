@@ -27,6 +27,7 @@ pub(crate) use relay::{Relay, receive_invalidations};
 pub(crate) use replies::Replies;
 pub(crate) use sentinel::{SWITCH_MASTER, Sentinel};
 pub(crate) use slow_log::SlowLog;
+pub(crate) use state::ReadUsage;
+pub use state::Usage;
 pub(crate) use state::{Queue, Session, Shared, Watched, note};
-pub use state::{ReadUsage, Usage};
 pub(crate) use subscribing::Subscribing;

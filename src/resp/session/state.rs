@@ -111,7 +111,7 @@ pub struct Usage {
 }
 
 /// Reads the resources that the process uses.
-pub type ReadUsage = Box<dyn Fn() -> Usage + Send + Sync>;
+pub(crate) type ReadUsage = Box<dyn Fn() -> Usage + Send + Sync>;
 
 /// A transaction between MULTI and EXEC.
 #[derive(Debug, Default)]

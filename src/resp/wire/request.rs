@@ -52,7 +52,7 @@ pub struct Parser {
     spans: Vec<Span>,
     ends: Vec<u32>,
     /// Whether the client has to log in first, and may send no more than a login needs.
-    pub is_strict: bool,
+    pub(crate) is_strict: bool,
 }
 
 impl Parser {

@@ -15,13 +15,13 @@ use crate::service::error::Error;
 
 /// A token to be made.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct NewToken {
+pub(crate) struct NewToken {
     /// The user's name for it.
-    pub label: String,
+    pub(crate) label: String,
     /// Its permissions, limited by those of its user.
-    pub permissions: Permissions,
+    pub(crate) permissions: Permissions,
     /// Its lifetime; for ever if absent.
-    pub lifetime: Option<Ttl>,
+    pub(crate) lifetime: Option<Ttl>,
 }
 
 impl Accounts {

@@ -38,11 +38,11 @@ const DEFAULT_USER: &str = "default";
 
 /// A known caller.
 #[derive(Clone, Debug)]
-pub struct Identity {
+pub(crate) struct Identity {
     /// The caller's principal.
-    pub principal: Principal,
+    pub(crate) principal: Principal,
     /// The new session secret of the browser, if it changed.
-    pub change: Option<SessionChange>,
+    pub(crate) change: Option<SessionChange>,
 }
 
 /// A client's secret compared with the stored hashes.

@@ -26,24 +26,24 @@ pub(super) const LAST_ADMIN: &str = "this is the only admin: create another one 
 
 /// Name and password for a login.
 #[derive(Debug)]
-pub struct Credentials {
+pub(crate) struct Credentials {
     /// The name.
-    pub name: String,
+    pub(crate) name: String,
     /// The password.
-    pub password: Hidden<String>,
+    pub(crate) password: Hidden<String>,
     /// Whether the browser stays logged in after it closes.
-    pub remember: bool,
+    pub(crate) remember: bool,
 }
 
 /// The rules for clients without a session.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Door {
+pub(crate) struct Door {
     /// Every operation needs a login.
-    pub must_log_in: bool,
+    pub(crate) must_log_in: bool,
     /// Anybody may make an account.
-    pub may_register: bool,
+    pub(crate) may_register: bool,
     /// There are users. The first one becomes an admin.
-    pub has_users: bool,
+    pub(crate) has_users: bool,
 }
 
 /// The operations on users, sessions and tokens.

@@ -32,9 +32,8 @@ mod tests;
 
 pub(crate) use acl_rules::AclUser;
 pub(crate) use admin_password::AdminPassword;
-pub use credentials::NewToken;
-pub use identity::Identity;
-pub(crate) use login::Accounts;
-pub use login::{Credentials, Door};
-pub use users::{NewUser, UserChange};
-pub use views::{CredentialView, Me, UserView};
+pub(crate) use credentials::NewToken;
+pub(crate) use identity::Identity;
+pub(crate) use login::{Accounts, Credentials, Door};
+pub(crate) use users::{NewUser, UserChange};
+pub(crate) use views::{CredentialView, Me, UserView};

@@ -38,7 +38,7 @@ impl Stage {
         let kv = Kv::new(node, Config::default(), None);
         let user =
             NewUser { name: NAME.into(), password: Some(PASSWORD.into()), permissions: Permissions::ALL };
-        kv.add_user(&Principal::Anonymous.into(), user).await.expect("the first user");
+        kv.accounts.add_user(&(&Principal::Anonymous).into(), user).await.expect("the first user");
         let login = Credentials { name: NAME.into(), password: PASSWORD.into(), remember: true };
         let change = kv.login(&Origin::default(), login).await.expect("a session");
         let secret = secret(Some(change)).expect("a new session has a secret");
@@ -48,7 +48,7 @@ impl Stage {
     /// Shows a secret. Returns the new one that the browser is offered, if any.
     async fn show(&self, secret: &Hidden<String>) -> Result<Option<Hidden<String>>, Error> {
         let presented = Presented::parse(&secret.0).expect("its own form");
-        let Identity { change, .. } = self.kv.identify(&presented, None).await?;
+        let Identity { change, .. } = self.kv.accounts.identify(&presented, None).await?;
         Ok(self::secret(change))
     }
 

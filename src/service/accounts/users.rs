@@ -13,24 +13,24 @@ const MOST: usize = 1_000;
 
 /// A user to be added.
 #[derive(Debug)]
-pub struct NewUser {
+pub(crate) struct NewUser {
     /// The name.
-    pub name: String,
+    pub(crate) name: String,
     /// The password; without one only tokens work.
-    pub password: Option<Hidden<String>>,
+    pub(crate) password: Option<Hidden<String>>,
     /// The permissions.
-    pub permissions: Permissions,
+    pub(crate) permissions: Permissions,
 }
 
 /// Changes of a user. `None` changes nothing.
 #[derive(Debug, Default)]
-pub struct UserChange {
+pub(crate) struct UserChange {
     /// A new role.
-    pub role: Option<Role>,
+    pub(crate) role: Option<Role>,
     /// The keys that the user is limited to, in place of the old ones.
-    pub grants: Option<Vec<Grant>>,
+    pub(crate) grants: Option<Vec<Grant>>,
     /// A new password. All sessions of the user end, except the one of the caller.
-    pub password: Option<Hidden<String>>,
+    pub(crate) password: Option<Hidden<String>>,
 }
 
 impl Accounts {

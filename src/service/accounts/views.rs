@@ -6,17 +6,17 @@ use crate::model::{
 
 /// A user.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct UserView {
+pub(crate) struct UserView {
     /// The id.
-    pub id: UserId,
+    pub(crate) id: UserId,
     /// The name.
-    pub name: UserName,
+    pub(crate) name: UserName,
     /// The permissions.
-    pub permissions: Permissions,
+    pub(crate) permissions: Permissions,
     /// Whether they can log in with a password.
-    pub has_password: bool,
+    pub(crate) has_password: bool,
     /// The time at which they were added.
-    pub created_at: Timestamp,
+    pub(crate) created_at: Timestamp,
 }
 
 impl UserView {
@@ -33,23 +33,23 @@ impl UserView {
 
 /// A session or a token.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct CredentialView {
+pub(crate) struct CredentialView {
     /// The id.
-    pub id: CredentialId,
+    pub(crate) id: CredentialId,
     /// Its kind.
-    pub kind: CredentialKind,
+    pub(crate) kind: CredentialKind,
     /// The user's name for it, or the browser's own name.
-    pub label: Box<str>,
+    pub(crate) label: Box<str>,
     /// Upper limit of its permissions. The role is never above its user's.
-    pub permissions: Permissions,
+    pub(crate) permissions: Permissions,
     /// The time at which it was made.
-    pub created_at: Timestamp,
+    pub(crate) created_at: Timestamp,
     /// The time of the last noted use: for a token, at most one a day.
-    pub used_at: Timestamp,
+    pub(crate) used_at: Timestamp,
     /// When it ends if it is not used any more; `None`: never.
-    pub ends_at: Option<Timestamp>,
+    pub(crate) ends_at: Option<Timestamp>,
     /// Whether the caller uses it now.
-    pub is_current: bool,
+    pub(crate) is_current: bool,
 }
 
 impl CredentialView {
@@ -75,9 +75,9 @@ impl CredentialView {
 
 /// A caller.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Me {
+pub(crate) struct Me {
     /// The user; `None` where nobody needs to log in.
-    pub user: Option<UserView>,
+    pub(crate) user: Option<UserView>,
     /// The session or token of the caller, if any.
-    pub credential: Option<CredentialView>,
+    pub(crate) credential: Option<CredentialView>,
 }

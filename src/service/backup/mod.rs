@@ -21,5 +21,5 @@ mod stream;
 mod whole;
 
 pub(crate) use status::{BackupSchedule, BackupStatus, Standing};
-pub use stream::Backup;
+pub(crate) use stream::Backup;
 pub(super) use whole::Backups;

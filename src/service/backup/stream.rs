@@ -25,7 +25,7 @@ const STALLED: Duration = Duration::from_secs(60);
 
 /// A backup that is being read.
 #[derive(Debug)]
-pub struct Backup {
+pub(crate) struct Backup {
     taken: Taken,
     left: u64,
     pieces: mpsc::Receiver<Bytes>,
@@ -47,7 +47,7 @@ impl Backup {
     }
 
     /// Describes the snapshot. With several shards it describes that of shard 0, and `bytes` is the length of the whole.
-    pub fn taken(&self) -> &Taken {
+    pub(crate) fn taken(&self) -> &Taken {
         &self.taken
     }
 
@@ -55,7 +55,7 @@ impl Backup {
     ///
     /// # Errors
     /// The rest cannot be read. The pieces so far are useless.
-    pub async fn next(&mut self) -> Option<io::Result<Bytes>> {
+    pub(crate) async fn next(&mut self) -> Option<io::Result<Bytes>> {
         if self.left == 0 {
             return None;
         }

@@ -13,7 +13,7 @@ const BEHIND_ENTRIES: u64 = 1_000;
 
 /// Member health.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum MemberState {
+pub(crate) enum MemberState {
     /// It answers and has nearly all entries.
     Ok,
     /// It does not answer.
@@ -32,7 +32,7 @@ pub enum MemberState {
 
 impl MemberState {
     /// The state of a member, where the leader's log ends at `last_index`.
-    pub fn of(member: &MemberStatus, last_index: u64) -> MemberState {
+    pub(crate) fn of(member: &MemberStatus, last_index: u64) -> MemberState {
         let lag_entries = member.matched_index.map(|matched| last_index.saturating_sub(matched));
         match (member.silent, lag_entries) {
             _ if member.has_diverged => MemberState::Diverged,
@@ -47,7 +47,7 @@ impl MemberState {
     }
 
     /// The name in answers.
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             MemberState::Ok => "ok",
             MemberState::Silent => "silent",
@@ -62,16 +62,16 @@ impl MemberState {
 
 /// The voters, and how many of them can confirm a write now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Quorum {
+pub(crate) struct Quorum {
     /// Members that vote.
-    pub voters: usize,
+    pub(crate) voters: usize,
     /// Of those, members that can confirm a write now.
-    pub able: usize,
+    pub(crate) able: usize,
 }
 
 impl Quorum {
     /// `None` if no leader reports on the members.
-    pub fn of(cluster: &Cluster) -> Option<Quorum> {
+    pub(crate) fn of(cluster: &Cluster) -> Option<Quorum> {
         let voters = || cluster.members.iter().filter(|member| member.is_voter);
         let is_able =
             |member: &&MemberStatus| MemberState::of(member, cluster.last_log_index) == MemberState::Ok;
@@ -80,7 +80,7 @@ impl Quorum {
     }
 
     /// Voters that may fail now while writes go on.
-    pub fn spare(self) -> usize {
+    pub(crate) fn spare(self) -> usize {
         self.able.saturating_sub(self.voters / 2 + 1)
     }
 }

@@ -16,16 +16,13 @@ use crate::service::context::Requester;
 use crate::service::error::Error;
 use crate::service::shards::Shards;
 
-/// Most voters that can be wanted.
-pub const MAX_VOTERS: u64 = crate::model::MAX_VOTERS;
-
 /// A node's place in its cluster, and the cluster as the leader sees it.
 #[derive(Debug)]
-pub struct ClusterView {
+pub(crate) struct ClusterView {
     /// The node that was asked.
-    pub node: Status,
+    pub(crate) node: Status,
     /// The cluster.
-    pub cluster: Cluster,
+    pub(crate) cluster: Cluster,
 }
 
 impl ClusterView {

@@ -11,10 +11,9 @@ mod settings;
 mod shards;
 
 pub(crate) use clients::NoReply;
-pub use condition::{MemberState, Quorum};
+pub(crate) use condition::{MemberState, Quorum};
 pub(crate) use eviction::{EvictionAdmin, EvictionView};
-pub(crate) use members::Members;
-pub use members::{ClusterView, MAX_VOTERS};
+pub(crate) use members::{ClusterView, Members};
 pub(crate) use probes::Probes;
 pub(crate) use settings::ClusterSettings;
 pub(crate) use shards::Resharding;

@@ -6,7 +6,7 @@ use crate::boxed::boxed;
 use crate::commands::{Batch, Call, Lookup, Requests, Terms};
 use crate::model::{
     Assignment, Command, Eviction, Mode, Outcome, Parameter, Policy, Prefixes, Principal, SETTINGS, Setting,
-    SettingType, SettingValue, Settings, SettingsChange, Storage, StoreLimits, Transaction,
+    SettingType, SettingValue, SettingsChange, Storage, StoreLimits, Transaction,
 };
 use crate::raft::{Consistency, Node};
 use crate::service::access::{AuditTrail, Authorizer};
@@ -26,18 +26,6 @@ pub(crate) struct ClusterSettings {
 }
 
 impl ClusterSettings {
-    /// The replicated settings, as a linearizable read has them.
-    pub(crate) async fn settings(&self, principal: &Principal) -> Result<Settings, Error> {
-        self.access.settle(principal, Consistency::Linearizable).await?;
-        Ok(self.node.settings())
-    }
-
-    /// The replicated settings as this node has them: the latest ones may be missing.
-    pub(crate) fn known_settings(&self, principal: &Principal) -> Result<Settings, Error> {
-        self.access.knows(principal)?;
-        Ok(self.node.settings())
-    }
-
     /// All settings with their values, after a read barrier.
     pub(crate) async fn values(&self, principal: &Principal) -> Result<Vec<Assignment>, Error> {
         self.access.settle(principal, Consistency::Linearizable).await?;

@@ -11,6 +11,6 @@ mod stats;
 mod tasks;
 
 pub(crate) use bodies::{Bodies, Chunk, TooSlow};
-pub use phase::{Gate, ReadExpiry};
+pub use phase::Gate;
 pub(crate) use sessions::{Convert, RedisSessions, SessionCommands};
 pub(crate) use stats::{ClusterPoint, ClusterStats, StatsScope};

@@ -32,7 +32,7 @@ const NOT_READY: Error = Error::Unavailable("the node is not ready to serve");
 const DISK_FULL: Error = Error::Unavailable("the node is not ready to serve, and its disk is full");
 
 /// Reads a certificate's expiry.
-pub type ReadExpiry = Box<dyn Fn() -> Timestamp + Send + Sync>;
+pub(crate) type ReadExpiry = Box<dyn Fn() -> Timestamp + Send + Sync>;
 
 /// Holds the service once the node has recovered, so that the listeners can answer from the start.
 pub struct Gate {
@@ -114,7 +114,7 @@ impl Gate {
     }
 
     /// Begins to show when the certificate of a listener expires.
-    pub fn show_expiry(&self, listener: &'static str, read: ReadExpiry) {
+    pub(crate) fn show_expiry(&self, listener: &'static str, read: ReadExpiry) {
         self.certificates.lock().push((listener, read));
     }
 
@@ -221,12 +221,12 @@ impl Gate {
     }
 
     /// Waits until the node drains.
-    pub async fn drained(&self) {
+    pub(crate) async fn drained(&self) {
         self.draining.cancelled().await;
     }
 
     /// Tells the connections of clients to end: see [`Gate::leave`].
-    pub fn dismissal(&self) -> Arc<Notify> {
+    pub(crate) fn dismissal(&self) -> Arc<Notify> {
         Arc::clone(&self.dismissal)
     }
 
@@ -250,12 +250,12 @@ impl Gate {
     }
 
     /// The memory that requests may hold.
-    pub fn memory(&self) -> &MemoryBudget {
+    pub(crate) fn memory(&self) -> &MemoryBudget {
         &self.memory
     }
 
     /// The memory for requests of clients that have not logged in. It is apart, so that they cannot hold up users.
-    pub fn login_memory(&self) -> &MemoryBudget {
+    pub(crate) fn login_memory(&self) -> &MemoryBudget {
         &self.login_memory
     }
 
@@ -273,7 +273,7 @@ impl Gate {
     }
 
     /// Why the node is not ready, if it is not.
-    pub fn unready(&self) -> Option<Error> {
+    pub(crate) fn unready(&self) -> Option<Error> {
         match self.kv() {
             Err(closed) => Some(closed),
             Ok(_) if self.draining.is_cancelled() => Some(Error::Unavailable("the node is stopping")),

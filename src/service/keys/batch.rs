@@ -83,7 +83,7 @@ impl Step {
 
 /// A step's result.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum StepDone {
+pub(crate) enum StepDone {
     /// A value was written.
     Set(Written),
     /// A value was looked for.

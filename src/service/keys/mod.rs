@@ -14,9 +14,8 @@ mod streams;
 mod strings;
 mod work_time;
 
-pub use batch::{Step, StepDone};
+pub(crate) use batch::{Step, StepDone};
 pub(crate) use content::{CollectionEntry, Content};
-pub use prefix::Tally;
 pub(crate) use prefix::{DeletePrefix, PrefixDeleted};
 pub(crate) use search::Search;
 pub(crate) use sightings::Sighting;

@@ -14,26 +14,6 @@ use crate::service::error::Error;
 use crate::service::stats::Counters;
 
 impl Keys {
-    /// Answers a query, or many to one state. `operation` is its name in the slow log. With `is_use`, the keys count as
-    /// used in the LRU order.
-    pub(crate) async fn ask(
-        &self,
-        caller: &Requester,
-        operation: &'static str,
-        query: &Query,
-        consistency: Consistency,
-        is_use: bool,
-    ) -> Result<Read, Error> {
-        let timed = self.time(operation, caller, query.first_key().cloned());
-        let context = &timed.context;
-        self.counters.asked(query);
-        self.executor.reserve_read(context, query).await?;
-        let read = pin!(self.read(context, query, consistency, is_use));
-        let read = self.failover.read_with_quorum(context.started, consistency, read).await?;
-        self.counters.answered(&read.answer);
-        Ok(read)
-    }
-
     /// An estimate of the reads of a key in the last second, or `None` if it is missing. This is no use of the key.
     pub(crate) async fn uses(
         &self,

@@ -20,13 +20,13 @@ const REMOVED_AT_ONCE: usize = 1_000;
 
 /// The keys counted or removed in time.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Tally {
+pub(crate) struct Tally {
     /// Keys.
-    pub keys: u64,
+    pub(crate) keys: u64,
     /// The first keys found.
-    pub examples: Vec<Key>,
+    pub(crate) examples: Vec<Key>,
     /// Whether the scan reached the end.
-    pub is_whole: bool,
+    pub(crate) is_whole: bool,
 }
 
 /// A request to delete the keys with a prefix.

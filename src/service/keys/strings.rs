@@ -18,8 +18,7 @@ use crate::service::error::{Error, NOT_AN_INTEGER, OVERFLOW};
 use crate::service::execute::Executor;
 use crate::service::failover::Failover;
 use crate::service::request::{
-    Countdown, Delete, Describe, Entry, Expire, Get, Incr, Page, Precondition, Put, Scan, Sum, Written,
-    remaining,
+    Countdown, Delete, Describe, Entry, Expire, Get, Incr, Precondition, Put, Sum, Written, remaining,
 };
 use crate::service::routing::Router;
 use crate::service::shards::Shards;
@@ -160,18 +159,6 @@ impl Keys {
             Outcome::Unmet { version } => Err(Error::PreconditionFailed { version }),
             _ => Err(Error::unexpected("the outcome of an expire")),
         }
-    }
-
-    /// Reads a page of keys, in no order that means anything. A client that follows all cursors gets each key that was
-    /// there all the time exactly once.
-    pub(crate) async fn scan(&self, caller: &Requester, request: Scan) -> Result<Page, Error> {
-        let timed = self.begin(&self.counters.scan, "scan", caller, None);
-        let context = &timed.context;
-        let Scan { prefix, cursor, limit, values, consistency } = request;
-        let query = Query::Scan { cursor, limit, prefix, values };
-        let read = self.read(context, &query, consistency, true).await?;
-        let Answer::Page(page) = read.answer else { return Err(Error::unexpected("the answer to a scan")) };
-        Ok(Page { items: page.items, cursor: page.cursor, now: read.now })
     }
 
     /// Removes every key of database 0. Returns how many there were.

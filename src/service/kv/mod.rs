@@ -1,7 +1,6 @@
-//! [`Kv`]: holds the parts of the service. Its public operations delegate to them.
+//! [`Kv`]: holds the parts of the service. Its methods delegate to them.
 
 mod accounts;
-mod cluster;
 mod figures;
 mod keys;
 mod parts;

@@ -86,7 +86,7 @@ impl Kv {
     }
 
     /// The node's own figures.
-    pub fn stats(&self, principal: &Principal) -> Result<Stats, Error> {
+    pub(crate) fn stats(&self, principal: &Principal) -> Result<Stats, Error> {
         self.access.knows(principal)?;
         Ok(self.known_stats())
     }
@@ -142,7 +142,7 @@ impl Kv {
     }
 
     /// The node's figures from `since` on (default: an hour ago), a point each `step_s` seconds.
-    pub async fn history(
+    pub(crate) async fn history(
         &self,
         principal: &Principal,
         since: Option<Timestamp>,
@@ -165,23 +165,23 @@ impl Kv {
     }
 
     /// Requests this long or longer are slow; zero: none.
-    pub fn slow_limit(&self) -> Duration {
+    pub(crate) fn slow_limit(&self) -> Duration {
         self.past.as_deref().map_or(Duration::ZERO, StatsHistory::slow_limit)
     }
 
     /// Whether the node has its role and its state is close to the committed one.
-    pub fn is_ready(&self) -> bool {
+    pub(crate) fn is_ready(&self) -> bool {
         self.node.status().ready && !self.accounts.logins.awaits_admin.load(Ordering::Relaxed)
     }
 
     /// Whether the node's disk is full, so that it stores no more writes.
-    pub fn is_out_of_disk(&self) -> bool {
+    pub(crate) fn is_out_of_disk(&self) -> bool {
         self.node.status().is_out_of_disk
     }
 
     /// The longest value that a front-end must read. It may refuse longer ones. Only Redis commands can write a value
     /// above [`MAX_VALUE_BYTES`].
-    pub fn max_value_bytes(&self) -> u64 {
+    pub(crate) fn max_value_bytes(&self) -> u64 {
         self.node.max_value_bytes().min(MAX_VALUE_BYTES)
     }
 

@@ -14,17 +14,17 @@ pub struct AccountsConfig {
     /// Everybody has to log in, also while there is no user.
     pub required: bool,
     /// Whether anybody may make an account.
-    pub open_registration: bool,
+    pub(crate) open_registration: bool,
     /// Role of such accounts.
-    pub registered_role: Role,
+    pub(crate) registered_role: Role,
     /// A session ends this long after login.
     pub session: Duration,
     /// It ends earlier when unused for this long.
     pub idle: Duration,
     /// A remembered session ends this long after login.
-    pub remember: Duration,
+    pub(crate) remember: Duration,
     /// The node refuses stale reads when it has not heard from a leader for this long: sessions may have ended.
-    pub max_stale: Duration,
+    pub(crate) max_stale: Duration,
 }
 
 impl Default for AccountsConfig {
@@ -43,7 +43,7 @@ impl Default for AccountsConfig {
 
 impl AccountsConfig {
     /// Checks the settings.
-    pub fn validate(&self) -> Result<(), String> {
+    pub(crate) fn validate(&self) -> Result<(), String> {
         let lifetimes = [("session_s", self.session), ("idle_s", self.idle), ("remember_s", self.remember)];
         match lifetimes.iter().find(|(_, lifetime)| !LIFETIMES.contains(lifetime)) {
             Some((name, _)) => {

@@ -9,5 +9,5 @@ mod recent;
 mod state;
 mod throttle;
 
-pub use config::AccountsConfig;
+pub(crate) use config::AccountsConfig;
 pub(super) use state::{Logins, Verdict};

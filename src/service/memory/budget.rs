@@ -28,7 +28,7 @@ pub(crate) enum Pressure {
 
 /// Bounds the bytes of all requests and replies in memory. Clones name the same budget.
 #[derive(Clone)]
-pub struct MemoryBudget(Arc<Inner>);
+pub(crate) struct MemoryBudget(Arc<Inner>);
 
 struct Inner {
     /// The limit outside a container.
@@ -72,7 +72,7 @@ pub(super) enum Claim {
 
 /// Bytes of a request that cannot wait for memory. They are released on drop.
 #[derive(Default)]
-pub struct Reservation<'a> {
+pub(crate) struct Reservation<'a> {
     budget: Option<&'a MemoryBudget>,
     bytes: u64,
 }
@@ -146,7 +146,7 @@ impl MemoryBudget {
     ///
     /// # Errors
     /// [`Error::Overloaded`] if other requests hold the memory.
-    pub fn reserve<'a>(&'a self, reservation: &mut Reservation<'a>, bytes: u64) -> Result<(), Error> {
+    pub(crate) fn reserve<'a>(&'a self, reservation: &mut Reservation<'a>, bytes: u64) -> Result<(), Error> {
         let mut pool = reservation.budget.get_or_insert(self).0.pool.lock();
         if pool.used.saturating_add(bytes) > pool.limit {
             return Err(Error::Overloaded);
@@ -244,7 +244,7 @@ impl Drop for Waiting<'_> {
 
 impl Reservation<'_> {
     /// The bytes reserved.
-    pub fn bytes(&self) -> u64 {
+    pub(crate) fn bytes(&self) -> u64 {
         self.bytes
     }
 }

@@ -18,6 +18,5 @@ mod budget;
 mod share;
 mod streams;
 
-pub(crate) use budget::Pressure;
-pub use budget::{MemoryBudget, Reservation};
+pub(crate) use budget::{MemoryBudget, Pressure, Reservation};
 pub(crate) use share::{CONNECTION_BYTES, FREE_BYTES, FREE_STREAM_BYTES, Part, Share};

@@ -23,40 +23,40 @@ pub(crate) struct Counters {
 
 /// How many operations of each kind this process has been asked for, failures included.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Operations {
+pub(crate) struct Operations {
     /// Reads of values.
-    pub get: u64,
+    pub(crate) get: u64,
     /// Writes of values.
-    pub set: u64,
+    pub(crate) set: u64,
     /// Removals.
-    pub delete: u64,
+    pub(crate) delete: u64,
     /// Reads of deadlines.
-    pub ttl: u64,
+    pub(crate) ttl: u64,
     /// Additions to numbers.
-    pub incr: u64,
+    pub(crate) incr: u64,
     /// Changes of deadlines.
-    pub expire: u64,
+    pub(crate) expire: u64,
     /// Pages of scans.
-    pub scan: u64,
+    pub(crate) scan: u64,
     /// Removals of everything.
-    pub clear: u64,
+    pub(crate) clear: u64,
     /// Batches; their steps do not count by themselves.
-    pub batch: u64,
+    pub(crate) batch: u64,
     /// Reads of values that found one, those in batches included.
-    pub hits: u64,
+    pub(crate) hits: u64,
     /// Reads of values that found none.
-    pub misses: u64,
+    pub(crate) misses: u64,
 }
 
 impl Operations {
     /// All operations together.
-    pub fn total(&self) -> u64 {
+    pub(crate) fn total(&self) -> u64 {
         let Operations { get, set, delete, ttl, incr, expire, scan, clear, batch, hits: _, misses: _ } = self;
         get + set + delete + ttl + incr + expire + scan + clear + batch
     }
 
     /// Share of the reads that found a value, 0 if there were none.
-    pub fn hit_ratio(&self) -> f64 {
+    pub(crate) fn hit_ratio(&self) -> f64 {
         let reads = self.hits + self.misses;
         if reads == 0 { 0.0 } else { self.hits as f64 / reads as f64 }
     }

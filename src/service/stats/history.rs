@@ -14,7 +14,7 @@ use crate::service::context::Context;
 use crate::service::error::Error;
 
 /// Most points of a series.
-pub const MAX_POINTS: u64 = 2_000;
+pub(crate) const MAX_POINTS: u64 = 2_000;
 
 /// Points of a series if the client names no step.
 const POINTS: u64 = 360;
@@ -105,31 +105,31 @@ pub(crate) const NO_HISTORY: Error = Error::Unavailable("the node's history is t
 
 /// Figures over time.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Series {
+pub(crate) struct Series {
     /// Where it begins.
-    pub since: Timestamp,
+    pub(crate) since: Timestamp,
     /// Seconds from one point to the next.
-    pub step_s: u64,
+    pub(crate) step_s: u64,
     /// Steps for which there is a sample, oldest first.
-    pub points: Vec<Point>,
+    pub(crate) points: Vec<Point>,
 }
 
 /// The figures of one step.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Point {
+pub(crate) struct Point {
     /// When its last sample was taken.
-    pub at: Timestamp,
+    pub(crate) at: Timestamp,
     /// One for each of [`FIGURES`]: a gauge's last value, or a counter's growth a second since the point before.
-    pub values: [f64; FIGURES.len()],
+    pub(crate) values: [f64; FIGURES.len()],
     /// Durations of requests since the point before; `None` if none.
-    pub requests: Option<Percentiles>,
+    pub(crate) requests: Option<Percentiles>,
     /// Durations of log syncs since then.
-    pub syncs: Option<Percentiles>,
+    pub(crate) syncs: Option<Percentiles>,
 }
 
 impl Point {
     /// The changes between two samples.
-    pub fn between(before: &Sample, last: &Sample) -> Point {
+    pub(crate) fn between(before: &Sample, last: &Sample) -> Point {
         let seconds = last.at.millis_since(before.at) as f64 / 1_000.0;
         let mut values = [0.0; FIGURES.len()];
         for ((value, figure), (old, new)) in
@@ -153,7 +153,7 @@ impl Point {
     }
 
     /// The figure of this name, one of [`FIGURES`].
-    pub fn figure(&self, name: &str) -> f64 {
+    pub(crate) fn figure(&self, name: &str) -> f64 {
         let known = FIGURES.iter().zip(self.values).find(|(figure, _)| figure.name == name);
         known.map_or(f64::NAN, |(_, value)| value)
     }

@@ -7,12 +7,9 @@ mod node;
 mod percentiles;
 mod traffic;
 
-pub(crate) use counters::Counters;
-pub use counters::Operations;
+pub(crate) use counters::{Counters, Operations};
 pub(crate) use entries::LOG_PAGE_ENTRIES;
-pub use history::{MAX_POINTS, Point, Series, StatsHistory};
-pub(crate) use history::{NO_HISTORY, Timed, growth};
-pub use node::{Log, Stats};
-pub use percentiles::Percentiles;
-pub(crate) use percentiles::quantile;
-pub use traffic::{Connected, Traffic, failure};
+pub(crate) use history::{MAX_POINTS, NO_HISTORY, Point, Series, StatsHistory, Timed, growth};
+pub(crate) use node::{Log, Stats};
+pub(crate) use percentiles::{Percentiles, quantile};
+pub(crate) use traffic::{Connected, Traffic, failure};

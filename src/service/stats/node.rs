@@ -7,34 +7,34 @@ use crate::raft::{Status, StoreStatus};
 
 /// The figures of a node.
 #[derive(Debug)]
-pub struct Stats {
+pub(crate) struct Stats {
     /// Raft and identity.
-    pub node: Status,
+    pub(crate) node: Status,
     /// The log on disk.
-    pub log: Log,
+    pub(crate) log: Log,
     /// The store.
-    pub store: StoreStatus,
+    pub(crate) store: StoreStatus,
     /// Operations since the start.
-    pub operations: Operations,
+    pub(crate) operations: Operations,
     /// The service's uptime.
-    pub uptime: Duration,
+    pub(crate) uptime: Duration,
 }
 
 /// The log on disk.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Log {
+pub(crate) struct Log {
     /// Bytes of records; preallocated room does not count.
-    pub bytes: u64,
+    pub(crate) bytes: u64,
     /// Segments.
-    pub segments: u64,
+    pub(crate) segments: u64,
     /// Times that it was synced to disk since the node started.
-    pub syncs: u64,
+    pub(crate) syncs: u64,
     /// Index of the first entry, if there is one.
-    pub first_index: Option<u64>,
+    pub(crate) first_index: Option<u64>,
     /// Index of the last entry, if there is one.
-    pub last_index: Option<u64>,
+    pub(crate) last_index: Option<u64>,
     /// The name of the durability mode, as in the configuration.
-    pub durability: String,
+    pub(crate) durability: String,
 }
 
 impl Log {

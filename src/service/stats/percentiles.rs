@@ -8,13 +8,13 @@ const MILLI_US: f64 = 1_000.0;
 
 /// Durations that half, 95 and 99 of 100 stay within, in milliseconds. As in Prometheus, buckets fill evenly.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Percentiles {
+pub(crate) struct Percentiles {
     /// Half of them.
-    pub p50_ms: f64,
+    pub(crate) p50_ms: f64,
     /// 95 of 100.
-    pub p95_ms: f64,
+    pub(crate) p95_ms: f64,
     /// 99 of 100.
-    pub p99_ms: f64,
+    pub(crate) p99_ms: f64,
 }
 
 impl Percentiles {

@@ -84,7 +84,7 @@ impl Traffic {
     }
 
     /// Counts a connection that was refused, or closed while idle, because all places were taken.
-    pub fn turn_away(&self) {
+    pub(crate) fn turn_away(&self) {
         self.turned_away.fetch_add(1, Ordering::Relaxed);
     }
 
@@ -95,7 +95,7 @@ impl Traffic {
     }
 
     /// As [`Traffic::count`], for `times` commands answered together.
-    pub fn count_many(&self, command: usize, failure: Option<Code>, took: Duration, times: u64) {
+    pub(crate) fn count_many(&self, command: usize, failure: Option<Code>, took: Duration, times: u64) {
         let Some(command) = self.commands.get(command) else { return };
         let count = failure.and_then(|code| command.failed.get(code as usize)).unwrap_or(&command.done);
         count.fetch_add(times, Ordering::Relaxed);
@@ -103,7 +103,7 @@ impl Traffic {
     }
 
     /// How long a command took, in microseconds. `command` is its index in the list of names.
-    pub fn durations(&self, command: usize) -> Option<Distribution> {
+    pub(crate) fn durations(&self, command: usize) -> Option<Distribution> {
         self.commands.get(command).map(|command| command.durations.distribution())
     }
 
@@ -161,7 +161,7 @@ impl Drop for Connected {
 
 /// The failure that metrics count for an error. A key that is absent and a condition that does not hold are answers,
 /// not failures, in every protocol.
-pub fn failure(error: &Error) -> Option<Code> {
+pub(crate) fn failure(error: &Error) -> Option<Code> {
     match error {
         Error::NotFound(_) | Error::PreconditionFailed { .. } => None,
         Error::Step { error, .. } => failure(error),

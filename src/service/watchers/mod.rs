@@ -3,5 +3,5 @@
 mod config;
 mod monitor;
 
-pub use config::WatchConfig;
+pub(crate) use config::WatchConfig;
 pub(super) use monitor::{Registration, Watchers};

@@ -13,7 +13,7 @@ use crate::store::hash::account_hash;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct AccountTotals {
     /// The last id that was given to a user, a session or a token.
-    pub last_id: u64,
+    pub(crate) last_id: u64,
     /// Users.
     pub users: u64,
     /// Sessions and tokens, those that have ended but are not yet removed included.
@@ -64,7 +64,7 @@ impl Accounts {
     }
 
     /// A user by name.
-    pub fn find_user(&self, name: &UserName) -> Option<&Arc<User>> {
+    pub(crate) fn find_user(&self, name: &UserName) -> Option<&Arc<User>> {
         self.names.get(name).and_then(|id| self.user(*id))
     }
 
@@ -75,7 +75,7 @@ impl Accounts {
     }
 
     /// A session or a token, ended or not.
-    pub fn credential(&self, id: CredentialId) -> Option<&Arc<Credential>> {
+    pub(crate) fn credential(&self, id: CredentialId) -> Option<&Arc<Credential>> {
         self.records.credentials.get(id.0)
     }
 

@@ -15,7 +15,6 @@ mod ledger;
 mod rights;
 mod table;
 
-pub use ledger::{AccountTotals, Accounts};
-pub(crate) use rights::Permit;
-pub use rights::Rights;
+pub(crate) use ledger::{AccountTotals, Accounts};
+pub(crate) use rights::{Permit, Rights};
 pub(crate) use table::Records;

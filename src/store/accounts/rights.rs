@@ -10,7 +10,7 @@ use crate::model::{
 
 /// A principal's rights.
 #[derive(Clone, Copy)]
-pub enum Rights<'a> {
+pub(crate) enum Rights<'a> {
     /// Everything: the node itself, and anybody as long as there is no user.
     All,
     /// The permissions of a user, limited by those of the session or token in use.
@@ -47,7 +47,7 @@ impl<'a> Rights<'a> {
     }
 
     /// The user, if one is known.
-    pub fn user(&self) -> Option<&'a Arc<User>> {
+    pub(crate) fn user(&self) -> Option<&'a Arc<User>> {
         match self {
             Rights::Of(user, _) => Some(user),
             Rights::All | Rights::None(_) => None,
@@ -60,21 +60,21 @@ impl<'a> Rights<'a> {
     }
 
     /// Checks `access` to a key.
-    pub fn on_key(&self, access: Access, key: &[u8]) -> Result<(), Denial> {
+    pub(crate) fn on_key(&self, access: Access, key: &[u8]) -> Result<(), Denial> {
         self.judge(|user, held| {
             user.permissions.allow(access, key) && held.is_none_or(|held| held.permissions.allow(access, key))
         })
     }
 
     /// Checks `access` to every key.
-    pub fn on_all_keys(&self, access: Access) -> Result<(), Denial> {
+    pub(crate) fn on_all_keys(&self, access: Access) -> Result<(), Denial> {
         self.judge(|user, held| {
             user.permissions.allow_all(access) && held.is_none_or(|held| held.permissions.allow_all(access))
         })
     }
 
     /// Checks a query. A scan leaves out keys without read access.
-    pub fn on_query(&self, query: &Query) -> Result<(), Denial> {
+    pub(crate) fn on_query(&self, query: &Query) -> Result<(), Denial> {
         match query {
             Query::Get(key) | Query::Describe(key) => self.on_key(Access::Read, key.as_bytes()),
             Query::Scan { .. } => self.as_role(Role::Reader),
@@ -83,7 +83,7 @@ impl<'a> Rights<'a> {
     }
 
     /// Checks the role.
-    pub fn as_role(&self, role: Role) -> Result<(), Denial> {
+    pub(crate) fn as_role(&self, role: Role) -> Result<(), Denial> {
         self.judge(|user, held| {
             user.permissions.role() >= role && held.is_none_or(|held| held.permissions.role() >= role)
         })
@@ -91,7 +91,7 @@ impl<'a> Rights<'a> {
 
     /// Checks the right to change a user's account. With a token only admins have it: a stolen token must not make
     /// further ones.
-    pub fn on_account(&self, account: UserId) -> Result<(), Denial> {
+    pub(crate) fn on_account(&self, account: UserId) -> Result<(), Denial> {
         self.as_role(Role::Admin).or_else(|_| {
             self.judge(|user, held| user.id == account && held.is_none_or(|held| held.kind.is_session()))
         })
@@ -117,7 +117,7 @@ impl Accounts {
     }
 
     /// Rights of `principal` at `now`.
-    pub fn rights(&self, principal: &Principal, now: Timestamp) -> Rights<'_> {
+    pub(crate) fn rights(&self, principal: &Principal, now: Timestamp) -> Rights<'_> {
         const UNKNOWN: Rights<'static> = Rights::None(Denial::Unauthenticated);
         let enabled = |id| self.user(id).filter(|user| !user.permissions.is_off());
         match principal {

@@ -53,7 +53,7 @@ impl Loader {
     }
 
     /// Adds an account: users before their sessions and tokens.
-    pub fn push_account(&mut self, record: AccountRecord) -> Result<(), Invalid> {
+    pub(crate) fn push_account(&mut self, record: AccountRecord) -> Result<(), Invalid> {
         if self.accounts.put(record) { Ok(()) } else { Err(Invalid::Accounts) }
     }
 

@@ -13,4 +13,4 @@ pub(crate) use held::Held;
 pub use invalid::Invalid;
 pub use loader::Loader;
 pub(crate) use parts::{Assembler, Part, lent_parts, parts, shift_part};
-pub use tally::Tally;
+pub(crate) use tally::Tally;

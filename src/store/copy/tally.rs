@@ -19,7 +19,7 @@ use crate::store::{AccountTotals, Globals, StateHash};
 
 /// The sum over some records. Only a [`Loader`](super::Loader) notices two records with the same key, slot or recency.
 #[derive(Clone, Debug)]
-pub struct Tally {
+pub(crate) struct Tally {
     globals: Globals,
     assembler: Assembler,
     registry: Registry,
@@ -27,7 +27,7 @@ pub struct Tally {
 
 impl Tally {
     /// An empty tally with the record-independent parts of `globals`.
-    pub fn new(globals: Globals) -> Tally {
+    pub(crate) fn new(globals: Globals) -> Tally {
         let accounts = AccountTotals { last_id: globals.accounts.last_id, ..AccountTotals::default() };
         let state_hash = StateHash::default();
         Tally {
@@ -38,7 +38,7 @@ impl Tally {
     }
 
     /// Adds an account.
-    pub fn add_account(&mut self, record: &AccountRecord) {
+    pub(crate) fn add_account(&mut self, record: &AccountRecord) {
         let AccountTotals { users, credentials, hash, .. } = &mut self.globals.accounts;
         *match record {
             AccountRecord::User(_) => users,
@@ -59,7 +59,7 @@ impl Tally {
     ///
     /// # Errors
     /// [`Invalid::Record`] if the record is impossible beside these globals.
-    pub fn add(&mut self, record: &RecordRef<'_>) -> Result<(), Invalid> {
+    pub(crate) fn add(&mut self, record: &RecordRef<'_>) -> Result<(), Invalid> {
         let hash = if has_blocks(self.globals.level, record.value.len()) { long_hash } else { value_hash };
         self.add_value(record, hash(record.value), record.value.len())
     }
@@ -86,7 +86,7 @@ impl Tally {
     }
 
     /// The globals of a store that holds these records.
-    pub fn total(&self) -> Globals {
+    pub(crate) fn total(&self) -> Globals {
         let contents = self.globals.state_hash.contents.wrapping_add(self.registry.hash());
         let state_hash = StateHash { contents, globals: self.globals.hash(), ..self.globals.state_hash };
         Globals { state_hash, ..self.globals }

@@ -32,8 +32,7 @@ mod unit;
 mod write;
 
 pub(crate) use edit::HEAVY_ELEMENTS;
-pub(crate) use entry::Forecast;
-pub(crate) use entry::{Entry, Fault, Stored, Value};
+pub(crate) use entry::{Entry, Fault, Forecast, Stored, Value};
 pub(super) use memory::fills_entry;
 pub(crate) use space::Space;
 pub(super) use space::excess;

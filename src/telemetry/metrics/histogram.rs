@@ -4,14 +4,14 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 /// Bucket bounds for the duration of a request, in microseconds: 1-2-5 from 50 us to 5 s.
-pub const DURATION_BOUNDS_US: &[u64] = &[
+pub(crate) const DURATION_BOUNDS_US: &[u64] = &[
     50, 100, 200, 500, 1_000, 2_000, 5_000, 10_000, 20_000, 50_000, 100_000, 200_000, 500_000, 1_000_000,
     2_000_000, 5_000_000,
 ];
 
 /// Counts values by their size.
 #[derive(Debug)]
-pub struct Histogram {
+pub(crate) struct Histogram {
     /// Upper bounds of the buckets, ascending.
     bounds: &'static [u64],
     /// Number of values in each bucket. The last one holds the values above all bounds.
@@ -21,18 +21,18 @@ pub struct Histogram {
 
 impl Histogram {
     /// An empty histogram.
-    pub fn new(bounds: &'static [u64]) -> Histogram {
+    pub(crate) fn new(bounds: &'static [u64]) -> Histogram {
         let counts = (0..=bounds.len()).map(|_| AtomicU64::new(0)).collect();
         Histogram { bounds, counts, sum: AtomicU64::new(0) }
     }
 
     /// Adds a value.
-    pub fn record(&self, value: u64) {
+    pub(crate) fn record(&self, value: u64) {
         self.record_many(value, 1);
     }
 
     /// Adds a value so many times.
-    pub fn record_many(&self, value: u64, times: u64) {
+    pub(crate) fn record_many(&self, value: u64, times: u64) {
         let bucket = self.bounds.partition_point(|bound| *bound < value);
         if let Some(count) = self.counts.get(bucket) {
             count.fetch_add(times, Ordering::Relaxed);
@@ -41,17 +41,17 @@ impl Histogram {
     }
 
     /// Adds a duration to a histogram of microseconds.
-    pub fn record_micros(&self, duration: Duration) {
+    pub(crate) fn record_micros(&self, duration: Duration) {
         self.record(u64::try_from(duration.as_micros()).unwrap_or(u64::MAX));
     }
 
     /// Adds a duration to a histogram of milliseconds.
-    pub fn record_millis(&self, duration: Duration) {
+    pub(crate) fn record_millis(&self, duration: Duration) {
         self.record(u64::try_from(duration.as_millis()).unwrap_or(u64::MAX));
     }
 
     /// The present content.
-    pub fn distribution(&self) -> Distribution {
+    pub(crate) fn distribution(&self) -> Distribution {
         Distribution {
             bounds: self.bounds,
             counts: self.counts.iter().map(|count| count.load(Ordering::Relaxed)).collect(),
@@ -62,19 +62,19 @@ impl Histogram {
 
 /// The content of a histogram at one moment.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Distribution {
+pub(crate) struct Distribution {
     /// Upper bounds of the buckets, ascending.
-    pub bounds: &'static [u64],
+    pub(crate) bounds: &'static [u64],
     /// Number of values in each bucket. There is one more bucket than bounds: the last one holds the values
     /// above all bounds.
-    pub counts: Vec<u64>,
+    pub(crate) counts: Vec<u64>,
     /// Sum of all values.
-    pub sum: u64,
+    pub(crate) sum: u64,
 }
 
 impl Distribution {
     /// Number of values.
-    pub fn count(&self) -> u64 {
+    pub(crate) fn count(&self) -> u64 {
         self.counts.iter().sum()
     }
 }

@@ -11,6 +11,6 @@ mod histogram;
 mod sheet;
 mod table;
 
-pub use histogram::{DURATION_BOUNDS_US, Distribution, Histogram};
-pub use sheet::Sheet;
+pub(crate) use histogram::{DURATION_BOUNDS_US, Distribution, Histogram};
+pub(crate) use sheet::Sheet;
 pub use table::*;

@@ -28,7 +28,7 @@ impl Sheet {
     }
 
     /// Sets the labels for cluster and node. Figures that were added before do not have them.
-    pub fn identify(&mut self, cluster: &str, node: u64) {
+    pub(crate) fn identify(&mut self, cluster: &str, node: u64) {
         let values = [cluster.to_owned(), node.to_string()];
         self.labels = OWN_LABELS.into_iter().zip(values).map(|(name, value)| label(name, value)).collect();
     }
@@ -63,7 +63,7 @@ impl Sheet {
     }
 
     /// Adds a histogram. `per_unit` is the number of its units in one unit of the metric.
-    pub fn add_histogram(
+    pub(crate) fn add_histogram(
         &mut self,
         metric: &Metric,
         labels: &[&str],
@@ -89,7 +89,7 @@ impl Sheet {
     }
 
     /// Adds the figures of the process from the system.
-    pub fn add_process(&mut self) {
+    pub(crate) fn add_process(&mut self) {
         let mut families = process_families();
         let time = clock_gettime(ClockId::ProcessCPUTime);
         let seconds = time.tv_sec as f64 + time.tv_nsec as f64 / 1e9;

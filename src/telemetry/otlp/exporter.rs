@@ -36,18 +36,18 @@ const RETRIES: [Duration; 4] =
 
 /// The node that reports, and its cluster.
 #[derive(Clone, Debug)]
-pub struct Identity {
+pub(crate) struct Identity {
     /// The id of the cluster.
-    pub cluster: String,
+    pub(crate) cluster: String,
     /// The id of the node.
-    pub node: u64,
+    pub(crate) node: u64,
 }
 
 /// Collects the figures of the node. It may block.
-pub type Source = Arc<dyn Fn() -> Sheet + Send + Sync>;
+pub(crate) type Source = Arc<dyn Fn() -> Sheet + Send + Sync>;
 
 /// Sends telemetry until it is stopped.
-pub struct Exporter {
+pub(crate) struct Exporter {
     stop: CancellationToken,
     ended: Receiver<()>,
 }
@@ -57,7 +57,7 @@ impl Exporter {
     ///
     /// # Errors
     /// The system cannot start a thread.
-    pub fn start(settings: Settings, identity: &Identity, source: Source) -> io::Result<Exporter> {
+    pub(crate) fn start(settings: Settings, identity: &Identity, source: Source) -> io::Result<Exporter> {
         let stop = CancellationToken::new();
         let resource = resource(&settings, identity);
         let traces = settings.traces.clone().map(Delivery::new);
@@ -92,7 +92,7 @@ impl Exporter {
     }
 
     /// Sends the remaining telemetry, for at most `patience`. Blocks.
-    pub fn stop(self, patience: Duration) {
+    pub(crate) fn stop(self, patience: Duration) {
         self.stop.cancel();
         // The thread drops its end of the channel when it ends.
         let _ = self.ended.recv_timeout(patience);

@@ -26,5 +26,5 @@ mod messages;
 mod settings;
 mod variables;
 
-pub use exporter::{Exporter, Identity, Source};
-pub use settings::{Settings, Switch};
+pub(crate) use exporter::{Exporter, Identity};
+pub(crate) use settings::{Settings, Switch};

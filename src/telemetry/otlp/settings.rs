@@ -177,7 +177,7 @@ impl Settings {
     }
 
     /// Whether anything is sent.
-    pub fn is_on(&self) -> bool {
+    pub(crate) fn is_on(&self) -> bool {
         self.traces.is_some() || self.metrics.is_some()
     }
 
