@@ -236,16 +236,11 @@ fn a_changed_store_value_does_not_pass_the_file() {
     }
 }
 
-/// Goal: a bad file or a low feature level is reported once, holds up no other setting, and leaves the node ready.
+/// Goal: a bad file is reported once, and leaves the node ready.
 #[test]
 fn a_setting_that_cannot_apply_is_reported() {
-    let places = Followers(
-        Cluster::of(1, 1).with("cluster.max_level", "7").with("store.redeliver_prefixes", "queue:"),
-    );
-    places.write(0, "settings", "announce_cluster = false\nmax_keys = 7\nredeliver_pops = false");
+    let places = with_settings(1, "max_keys = 7");
     let [mut node] = places.start([0]);
-    await_unapplied(&node, "announce-cluster=no: ");
-    assert_eq!((setting(&node, "max_keys"), setting(&node, "redeliver_prefixes")), (json!(7), json!("")));
     for (text, reason) in
         [("max_key = 1", "unknown key `max_key`"), ("max_bytes = 'much'", "expected a size")]
     {
@@ -257,7 +252,7 @@ fn a_setting_that_cannot_apply_is_reported() {
     await_applied(&node);
     assert_eq!(setting(&node, "max_keys"), 8);
     node.wait_for("this node has applied the files that it follows");
-    assert_eq!(node.said().matches("has not applied a file").count(), 3);
+    assert_eq!(node.said().matches("has not applied a file").count(), 2);
 }
 
 #[test]

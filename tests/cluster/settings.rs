@@ -1,12 +1,15 @@
 //! Goal: settings change on all members at the same log entry, and evictions and expirations are the same on
 //! all of them.
 
+use std::path::Path;
+
 use serde_json::{Value, json};
 
 use crate::harness::cluster::{Cluster, await_ready, cluster, keys, leader_of, one_history, settled};
+use crate::harness::fixture::Fixture;
 use crate::harness::link::Link;
 use crate::harness::replies::words;
-use crate::harness::{Node, eventually};
+use crate::harness::{Node, eventually, program};
 
 fn settings(node: &Node) -> Value {
     node.get("/v1/cluster/settings").json()
@@ -201,23 +204,27 @@ fn changed_rules_and_redelivery_apply() {
 /// Goal: a store with the earlier default `lru` evicts only if it had a limit, or if somebody has named that policy.
 #[test]
 fn the_earlier_default_evicts_only_in_a_cache() {
-    let (lru, limit) = (("store.eviction", "lru"), ("store.max_keys", "9"));
-    for (first, later, evicts) in [(None, None, false), (None, Some(lru), true), (Some(limit), None, true)] {
+    let lru = ("store.eviction", "lru");
+    // This store got its first limit after the tenth entry of its log.
+    let (_fixture, folder) = Fixture::cluster("rules-fad60e6c", "late-key-limit-4");
+    for (had_limit, later, evicts) in [(false, None, false), (false, Some(lru), true), (true, None, true)] {
         let directory = tempfile::tempdir().unwrap();
-        // This level does not record that a policy is named, so its log is that of a default.
-        let old = Vec::from_iter([lru, ("cluster.max_level", "4")].into_iter().chain(first));
-        Node::start_with(directory.path(), &old).terminate();
-        let node = Node::start(directory.path());
-        assert!(node.client(&["cluster", "level", "raise"]).status.success());
-        node.terminate();
-        std::fs::remove_file(directory.path().join("store.json")).unwrap();
-        Node::start_with(directory.path(), later.as_slice()).terminate();
-        let node = Node::start(directory.path());
+        let run = |line: &str, data: &Path| {
+            let mut command = program(&Vec::from_iter(line.split(' ')));
+            let done = command.arg("--data-dir").arg(data).current_dir(&directory).output().unwrap();
+            assert!(done.status.success(), "{done:?}");
+        };
+        let data = directory.path().join("data");
+        run(if had_limit { "backup old" } else { "backup old --before-index 10" }, &folder.join("0"));
+        run("restore old", &data);
+        Node::start_with(&data, later.as_slice()).terminate();
+        let mut node = Node::start_with(&data, &[("resp.listen", "127.0.0.1:0")]);
+        Link::to_node(&mut node).check(&[("FLUSHALL", "OK")]);
         for max_keys in [0, 2] {
             change(&node, &json!({ "max_keys": max_keys }));
         }
         let statuses = ["a", "b", "c"].map(|key| node.put(&format!("/v1/kv/{key}"), b"v").status);
-        assert_eq!(statuses, [201, 201, if evicts { 201 } else { 507 }], "{first:?} {later:?}");
+        assert_eq!(statuses, [201, 201, if evicts { 201 } else { 507 }], "{had_limit} {later:?}");
         assert_eq!(keys(&node).contains("a"), !evicts);
     }
 }

@@ -3,7 +3,6 @@
 use crate::cluster::{Cluster, NODES, root};
 use crate::image;
 
-pub(crate) const UPGRADE: &str = "src/docs/guide/upgrade.md";
 const START: &str = "src/docs/guide/start.md";
 const CLUSTER: &str = "src/docs/cluster.md";
 const DOCKER: &str = "src/docs/docker.md";

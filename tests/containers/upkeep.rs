@@ -4,7 +4,9 @@ use serde_json::Value;
 
 use crate::cluster::{Cluster, NODES, docker};
 use crate::image;
-use crate::manual::{UPGRADE, block};
+use crate::manual::block;
+
+const UPGRADE: &str = "src/docs/guide/upgrade.md";
 
 /// Goal: the upgrade node by node keeps data and secret. Clients that try once more notice
 /// nothing. And a node that is stopped ends by itself and in time.

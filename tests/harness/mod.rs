@@ -7,6 +7,7 @@ pub mod authority;
 pub mod cluster;
 pub mod dashboard;
 pub mod events;
+pub mod fixture;
 pub mod http;
 pub mod layout;
 pub mod link;

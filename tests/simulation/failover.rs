@@ -279,6 +279,26 @@ fn a_snapshot_leaves_the_outcome_unknown() {
     });
 }
 
+/// Goal: a blocked client whose pop has an unknown outcome loses its connection, and pops no second element.
+#[test]
+fn a_blocked_pop_with_an_unknown_outcome_ends_the_wait() {
+    with_trio(4, async |trio, _| {
+        let [leader, a, b] = trio.roles().await;
+        assert_eq!(trio.call(a, "RPUSH q 7 8").await, Reply::Number(2));
+        trio.cut(&[(leader, a), (b, a)]);
+        let popped = trio.begin(a, "BLPOP q 0").await;
+        trio.net.break_some(100);
+        assert_eq!(trio.call(b, "INCR other").await, Reply::Number(1));
+        for at in [leader, b] {
+            assert_eq!(trio.call(at, "LLEN q").await, Reply::Number(1));
+            trio.node(at).compact().await.expect("a compaction");
+        }
+        trio.break_links();
+        assert_eq!(popped.await.expect("no panic"), Reply::Unknown);
+        assert_eq!(trio.call(a, "LLEN q").await, Reply::Number(1));
+    });
+}
+
 /// Goal: a write is not sent again for a client that has gone, and no pop starts for one that leaves during the election.
 #[test]
 fn nothing_is_sent_for_a_client_that_has_gone() {

@@ -163,14 +163,3 @@ fn each_shard_restores_its_part() {
     Link::to_node(&mut nodes[0]).check(&[("DBSIZE", "102"), ("GET {a}", "v")]);
     await_backup(&nodes[0]);
 }
-
-/// Goal: below level 6, backups work and write nothing to the log that the previous release cannot read.
-#[test]
-fn a_schedule_keeps_a_rollback_possible() {
-    let directory = tempfile::tempdir().unwrap();
-    let url = url_of(directory.path());
-    let places = scheduled(1, &url).with("cluster.max_level", "5");
-    await_backup(&places.start(0));
-    let places = scheduled(1, &url).with("cluster.restore_from", &url);
-    await_rejection(&places.start(0));
-}

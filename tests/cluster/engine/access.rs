@@ -1,12 +1,11 @@
-//! Grants and feature levels of commands.
+//! Grants of commands.
 
 use serde_json::{Value, json};
 
-use super::trio::{by_role, places, roles};
-use crate::harness::cluster::{cluster, one_history};
+use super::trio::{by_role, places};
+use crate::harness::Node;
 use crate::harness::http::Response;
 use crate::harness::link::Link;
-use crate::harness::{Node, eventually};
 
 const PASSWORD: &str = "correct-horse";
 
@@ -125,57 +124,4 @@ fn grants_hold_for_collections_in_every_database() {
     admin.check(&[("RPUSH app:later a", "1")]);
     assert!(bob.text().starts_with("-NO"), "a waiter pops with the rights that it has then");
     admin.check(&[("LLEN app:later", "1")]);
-}
-
-/// Goal: while one member is old, string commands work and new commands say what they need. After the raise they work
-/// on the connections that were open before.
-#[test]
-fn new_commands_wait_for_the_feature_level() {
-    let places = places();
-    let starting = [
-        places.try_begin(0, &[]),
-        places.try_begin(1, &[]),
-        places.try_begin(2, &[("cluster.max_level", "3")]),
-    ];
-    let mut nodes = Vec::from(starting.map(|node| node.join().expect("no panic").expect("it starts")));
-    roles(&nodes);
-    for node in &mut nodes {
-        let mut link = Link::to_node(node);
-        for command in [
-            "RPUSH q a",
-            "HGET h f",
-            "SADD s a",
-            "ZADD z 1 a",
-            "BLPOP q 0",
-            "SELECT 1",
-            "MOVE k 1",
-            "EVAL return(1) 0",
-            "PUBLISH c m",
-            "SUBSCRIBE c",
-            "CLIENT TRACKING ON",
-            "CONFIG SET notify-keyspace-events KEA",
-        ] {
-            let reply = link.call(command);
-            assert!(
-                reply.starts_with("-ERR") && reply.contains("kvorum cluster level raise"),
-                "{command}: {reply}"
-            );
-        }
-        link.check(&[("APPEND k 1", "1"), ("INCRBYFLOAT k 0.5", "1.5"), ("RENAME k other", "OK")]);
-        let replies =
-            link.calls(&["MULTI", "COPY other k", "SETRANGE k 0 2", "GETDEL k", "FLUSHALL", "EXEC"]);
-        assert_eq!(replies[5], "[1 3 2.5 OK]");
-        assert_eq!(cluster(node)["level"], 3);
-    }
-    let mut links = [0, 1].map(|n| Link::to_node(&mut nodes[n]));
-    links[0].check(&[("APPEND k before", "6")]);
-    nodes.remove(2).terminate();
-    nodes.push(places.start(2));
-    eventually("the level is raised", || {
-        nodes[2].client(&["cluster", "level", "raise", "4"]).status.success().then_some(())
-    });
-    for (link, length) in links.iter_mut().zip(["1", "2"]) {
-        link.check(&[("RPUSH q a", length), ("GET k", "before"), ("SELECT 1", "OK"), ("RPUSH q a", length)]);
-    }
-    one_history(&nodes);
 }

@@ -98,28 +98,6 @@ fn a_blocked_pop_outlasts_its_leader() {
     });
 }
 
-/// Goal: below feature level 5, a follower does not send a push to the next leader if the last one may have applied it.
-#[test]
-#[cfg_attr(not(target_os = "linux"), ignore = "needs LD_PRELOAD")]
-fn a_push_with_an_unknown_outcome_is_not_repeated() {
-    lose_the_response(places().with("cluster.max_level", "4"), 1, push, |link| {
-        let reply = link.text();
-        assert!(reply.starts_with("-UNKNOWN") || reply == "1", "{reply}");
-        link.check(&[("LRANGE q 0 -1", "[a]")]);
-    });
-}
-
-/// Goal: below feature level 5, a blocked client whose pop may have been applied learns that, and pops no second element.
-#[test]
-#[cfg_attr(not(target_os = "linux"), ignore = "needs LD_PRELOAD")]
-fn a_blocked_pop_with_an_unknown_outcome_ends_the_wait() {
-    lose_the_response(places().with("cluster.max_level", "4"), 2, blocked_pop, |link| {
-        let reply = link.text();
-        assert!(reply.starts_with("-UNKNOWN") || reply == "[q a]", "{reply}");
-        link.check(&[("LRANGE q 0 -1", "[b]")]);
-    });
-}
-
 /// Goal: the replies of a transaction are those that the leader has computed, also random ones and the time in a script.
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs LD_PRELOAD")]

@@ -18,7 +18,7 @@
 //! | `durability` | collections and databases in logs, snapshots and backups |
 //! | `staging` | results that take several log entries |
 //! | `long_values` | values that travel in parts |
-//! | `access` | grants and feature levels |
+//! | `access` | grants |
 
 mod access;
 pub(crate) mod blocking;

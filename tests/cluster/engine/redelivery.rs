@@ -156,12 +156,10 @@ fn prefixes_limit_redelivery() {
     ]);
 }
 
-/// Goal: the prefixes of the bundles yield to an operator's `no`, and to a feature level that cannot store them.
+/// Goal: the prefixes of the bundles yield to an operator's `no`.
 #[test]
 fn bundled_prefixes_are_only_a_default() {
-    for (settings, prefixes) in
-        [(&[][..], "queue:"), (&[("store.redeliver_pops", "no")], ""), (&[("cluster.max_level", "6")], "")]
-    {
+    for (settings, prefixes) in [(&[][..], "queue:"), (&[("store.redeliver_pops", "no")], "")] {
         let places = shards::places(1);
         let mut command = std::process::Command::new(PROGRAM);
         command.env("KVORUM_REDELIVER_PREFIXES", "queue:");

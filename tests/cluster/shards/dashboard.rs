@@ -80,18 +80,6 @@ fn stats_cover_all_shards() {
     assert!(problem["detail"].to_string().contains("shard 1"), "{problem}");
 }
 
-/// Goal: below feature level 5 no shard is asked for its stats, and the page says so. An analysis works.
-#[test]
-fn stats_of_other_shards_need_level_5() {
-    let places = [places(1), places(1)].map(|places| places.with("cluster.max_level", "4"));
-    let mut nodes = [places[0].start(0), places[1].start(0)];
-    add(&nodes[0], &places[1]);
-    rebalance(&nodes[0]);
-    Link::to_node(&mut nodes[0]).check(&[("SET {a} v", "OK"), ("SET {b} v", "OK")]);
-    shows(&nodes[0], "/stats", &[&keys_tile(1), "Shard 1 is not counted", "needs feature level 5"]);
-    shows(&nodes[0], "/analysis", &[&keys_tile(2)]);
-}
-
 /// Goal: the pages of the audit trail have each entry of both shards once. The slow log covers both, too.
 #[test]
 fn logs_cover_all_shards() {

@@ -115,7 +115,7 @@ fn a_rule_needs_every_shard() {
     assert_eq!(view.json()["rules"], json!([]));
 }
 
-/// Goal: default rules and settings only seed a new cluster that can store them.
+/// Goal: default rules and settings only seed a new cluster.
 #[test]
 fn seeds_change_no_existing_cluster() {
     let seeds = [
@@ -123,23 +123,16 @@ fn seeds_change_no_existing_cluster() {
         ("store.redeliver_pops", "yes"),
         ("store.eviction", "allkeys-lfu"),
     ];
-    for (level, protected, redelivers) in [("5", 0, "no"), ("6", 1, "yes")] {
-        let places = places(1).with_all(&seeds).with("cluster.max_level", level);
-        let mut node = places.start_all().remove(0);
-        Link::to_node(&mut node).check(&[
-            ("RPUSH jobs a", "1"),
-            ("CONFIG GET redeliver-pops", &format!("[redeliver-pops {redelivers}]")),
-        ]);
-        assert_eq!(never(&node), protected);
-        match rule(&node, "--collections none") {
-            Ok(()) => assert_eq!(level, "6"),
-            Err(error) => assert!(level == "5" && error.contains("needs feature level 6"), "{error}"),
-        }
-        node.kill();
-        let node = places.start_all().remove(0);
-        assert_eq!(never(&node), 0);
-        assert_eq!(node.get("/v1/cluster/settings").json()["eviction"], "lfu");
-    }
+    let places = places(1).with_all(&seeds);
+    let mut node = places.start_all().remove(0);
+    Link::to_node(&mut node)
+        .check(&[("RPUSH jobs a", "1"), ("CONFIG GET redeliver-pops", "[redeliver-pops yes]")]);
+    assert_eq!(never(&node), 1);
+    rule(&node, "--collections none").expect("the rule is removed");
+    node.kill();
+    let node = places.start_all().remove(0);
+    assert_eq!(never(&node), 0);
+    assert_eq!(node.get("/v1/cluster/settings").json()["eviction"], "lfu");
 }
 
 /// Goal: a `never` queue that fills the store rejects producers, and workers still drain it.

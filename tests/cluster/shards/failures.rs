@@ -114,17 +114,7 @@ fn a_removed_shard_stops_as_a_whole() {
 /// Goal: a rolling restart of another shard fails no write, and runs none twice.
 #[test]
 fn a_rolling_restart_of_another_shard_fails_no_write() {
-    restart_another_shard(&[]);
-}
-
-/// Goal: the same holds during an upgrade from level 4, where a write that is in flight at a stop cannot be settled.
-#[test]
-fn a_rolling_restart_at_level_4_fails_no_write() {
-    restart_another_shard(&[("cluster.max_level", "4")]);
-}
-
-fn restart_another_shard(settings: &[(&str, &str)]) {
-    let all = [places(1), places(3).with("shutdown.drain_ms", "2000")].map(|shard| shard.with_all(settings));
+    let all = [places(1), places(3).with("shutdown.drain_ms", "2000")];
     let (mut first, mut nodes) = (all[0].start(0), all[1].start_all());
     settled(&nodes[0], 3, 3);
     add(&first, &all[1]);

@@ -1,6 +1,6 @@
 //! All shards have the libraries of shard 0.
 
-use super::rig::{add, apart, joined, pair, places, rebalance};
+use super::rig::{add, apart, pair, places, rebalance};
 use crate::harness::eventually;
 use crate::harness::link::Link;
 
@@ -80,15 +80,5 @@ fn the_cluster_port_takes_a_change_once_for_each_shard() {
     links.iter_mut().zip(CALLS).for_each(|(link, call)| link.check(&[(call, "1")]));
     for (link, call) in links.iter_mut().zip(CALLS) {
         link.check(&[("FUNCTION DELETE f", "OK"), (call, "-ERR Function not found")]);
-    }
-}
-
-/// Goal: below level 5, no log gets a library.
-#[test]
-fn functions_wait_for_the_feature_level() {
-    let (_places, mut nodes) = joined([(); 2].map(|()| places(1).with("cluster.max_level", "4")));
-    for mut link in nodes.each_mut().map(Link::to_node) {
-        let reply = link.load_function("f", "");
-        assert!(reply.starts_with("-ERR") && reply.contains("needs feature level 5"), "{reply}");
     }
 }

@@ -168,13 +168,10 @@ fn unsuitable_changes_are_rejected() {
         places(1).with("store.max_keys", "1500").with("store.eviction", "lru"),
         places(1),
         places(1).with("cluster.secret_file", secret.path().to_str().expect("text")),
-        places(1).with("cluster.max_level", "3"),
     ];
-    let [mut first, second, _other_secret, _old] = places.each_ref().map(|shard| shard.start(0));
+    let [mut first, second, _other_secret] = places.each_ref().map(|shard| shard.start(0));
     assert_eq!(second.put("/v1/kv/key", b"value").status, 201);
-    for (shard, reason) in
-        [(0, "member of shard 0"), (1, "has 1 keys"), (2, "another cluster secret"), (3, "level 3")]
-    {
+    for (shard, reason) in [(0, "member of shard 0"), (1, "has 1 keys"), (2, "another cluster secret")] {
         let rejected = try_add(&first, &places[shard]).problem(409, "conflict");
         assert!(rejected["detail"].as_str().is_some_and(|detail| detail.contains(reason)), "{rejected}");
     }

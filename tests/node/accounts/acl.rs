@@ -301,14 +301,3 @@ fn hashes_and_exact_keys_hold() {
     admin.check(&[(&format!("ACL SETUSER app !{DIGEST}"), "OK")]);
     app.check(&[("AUTH app abc", "-WRONGPASS")]);
 }
-
-/// Goal: the log gets no rule that a member of level 5 would misread.
-#[test]
-fn hashes_and_exact_keys_need_level_6() {
-    let (_directory, mut node) = alone(&[("cluster.max_level", "5")]);
-    let mut admin = root(node.redis_address());
-    admin.check(&[("ACL SETUSER app on +get", "OK")]);
-    for rule in ["~jobs".to_owned(), format!("#{DIGEST}")] {
-        assert!(admin.call(&format!("ACL SETUSER app {rule}")).contains("level 6"));
-    }
-}

@@ -23,5 +23,4 @@ mod prefix;
 mod proxies;
 mod proxy_protocol;
 mod stats;
-mod upgrade;
 mod watch;

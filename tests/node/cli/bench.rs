@@ -88,7 +88,7 @@ fn writes_are_as_asked() {
     let directory = tempfile::tempdir().expect("a directory");
     let node = Node::start(directory.path());
     let run = ["--requests", "50", "--mix", "set=1", "--keys", "1", "--value-size", "100-120"];
-    report(&node, &[&run[..], &["--key-prefix", "a/b ", "--ttl-ms", "600000"]].concat());
+    report(&node, &[&run[..], &["--key-prefix", "a/b ", "--ttl", "10m"]].concat());
     // The scattered number of the only key.
     let answer = node.get("/v1/kv/a%2Fb%200000000000000000");
     assert_eq!(answer.status, 200);

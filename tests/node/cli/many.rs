@@ -41,7 +41,7 @@ fn numbers_and_deadlines() {
     prints(&node.client(&["incr", "n", "--by", "-43"]), "-42\n");
     prints(&node.client(&["incr", "n", "--by=2", "--json"]), "{\"value\":-40,\"version\":3}\n");
     prints(&node.client(&["ttl", "n", "--set", "15m"]), "900000\n");
-    prints(&node.client(&["ttl", "n", "--set-ms", "900000"]), "900000\n");
+    prints(&node.client(&["ttl", "n", "--set", "900000ms"]), "900000\n");
     let left: u64 = said(&node.client(&["ttl", "n"])).0.trim().parse().expect("milliseconds");
     assert!((1..=900_000).contains(&left));
     prints(&node.client(&["ttl", "n", "--persist"]), "none\n");
@@ -49,7 +49,7 @@ fn numbers_and_deadlines() {
     let (_, error, status) = said(&node.client(&["incr", "text"]));
     assert!(status == 5 && error.contains("not-an-integer"), "{error}");
     assert_eq!(said(&node.client(&["ttl", "absent", "--persist"])).2, 1);
-    assert_eq!(said(&node.client(&["ttl", "n", "--persist", "--set-ms", "5"])).2, 2);
+    assert_eq!(said(&node.client(&["ttl", "n", "--persist", "--set", "5s"])).2, 2);
     prints(&node.client(&["incr", "minute", "--ttl", "1h"]), "1\n");
     prints(&node.client(&["incr", "minute", "--ttl", "1d"]), "2\n");
     let left: u64 = said(&node.client(&["ttl", "minute"])).0.trim().parse().expect("milliseconds");

@@ -3,14 +3,13 @@
 use std::collections::BTreeSet;
 use std::net::UdpSocket;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use kvorum::model::Level;
 use serde_json::{Value, json};
-use tempfile::TempDir;
 
 use crate::harness::cluster::await_ready;
+use crate::harness::fixture::{Fixture, read_json};
 use crate::harness::http::Connection;
 use crate::harness::link::Link;
 use crate::harness::ports::reserve;
@@ -63,27 +62,7 @@ const JSON: [(&str, &str); 1] = [("Content-Type", "application/json")];
 
 const RESP: [(&str, &str); 1] = [("resp.listen", "127.0.0.1:0")];
 
-pub(super) struct Fixture {
-    pub(super) directory: TempDir,
-    expected: Value,
-}
-
 impl Fixture {
-    pub(super) fn unpack(name: &str) -> Fixture {
-        let archive = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/fixtures/{name}.tar.gz"));
-        let directory = tempfile::tempdir().expect("a directory");
-        let status = Command::new("tar").arg("-xzf").arg(archive).current_dir(&directory).status();
-        assert!(status.expect("tar runs").success(), "{name} cannot be unpacked");
-        Fixture { expected: read_json(&directory.path().join("expected.json")), directory }
-    }
-
-    /// One of the clusters in an archive of `record_levels.py`, and its folder.
-    fn cluster(name: &str, folder: &str) -> (Fixture, PathBuf) {
-        let Fixture { directory, mut expected } = Fixture::unpack(name);
-        let path = directory.path().join(folder);
-        (Fixture { directory, expected: expected[folder].take() }, path)
-    }
-
     /// Checks users, settings and keys. Returns a connection that is logged in.
     fn check(&self, node: &mut Node, version_offset: u64) -> Connection {
         if self.expected["commands"].is_array() {
@@ -125,10 +104,6 @@ impl Fixture {
 
 fn newest_first<T, const N: usize>(archives: [T; N]) -> impl Iterator<Item = T> {
     series(archives.into_iter().rev())
-}
-
-pub(super) fn read_json(path: &Path) -> Value {
-    serde_json::from_slice(&std::fs::read(path).expect("a file of the archive")).expect("JSON")
 }
 
 fn text(value: &Value) -> &str {

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use kvorum::disk::Real;
 use kvorum::raft::replay_log;
 
-use super::fixtures::{Fixture, read_json};
+use crate::harness::fixture::{Fixture, read_json};
 
 /// The lines of one cluster: one for each of its directories, and one for each index in any of their logs.
 #[derive(Default)]

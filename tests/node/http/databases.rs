@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use crate::harness::Node;
 use crate::harness::http::Response;
-use crate::harness::layout::{Layout, layouts};
+use crate::harness::layout::layouts;
 use crate::watch::support::{put, run, send};
 
 /// A request of each operation that takes a database, to be followed by that parameter.
@@ -79,12 +79,10 @@ fn databases_are_separate() {
     }
 }
 
-/// Goal: no operation falls back to database 0, whether the number is invalid or the feature level too low.
+/// Goal: no operation falls back to database 0 if the number is invalid.
 #[test]
 fn a_missing_database_is_rejected() {
-    for node in
-        layouts(&[("cluster.max_level", "3")]).except(Layout::Shards, "placement rules need feature level 5")
-    {
+    for node in layouts(&[]) {
         let version = put(&node, "k", b"1");
         for (method, path, body) in OPERATIONS {
             let send =
@@ -92,18 +90,8 @@ fn a_missing_database_is_rejected() {
             for invalid in ["16", "-1", "+1", "256", "one", ""] {
                 send(invalid).problem(400, "invalid-argument");
             }
-            let problem = send("1").problem(409, "conflict");
-            assert!(problem["detail"].to_string().contains("kvorum cluster level raise"), "{problem}");
-        }
-        for body in
-            [json!({ "command": ["GET", "k"], "database": 1 }), json!({ "command": ["SADD", "s", "a"] })]
-        {
-            node.send("POST", "/v1/command", &[], body.to_string().as_bytes()).problem(409, "conflict");
         }
         assert_eq!(node.owner_stats()["store"]["revision"], version);
-        assert_eq!(run(&node, 0, json!(["APPEND", "k", "2"])), 2);
-        let read = batch(&node, json!([{ "op": "get", "key": "k" }, { "op": "delete", "key": "k" }]));
-        assert_eq!(read.json()["results"][0]["value"], "12");
     }
 }
 

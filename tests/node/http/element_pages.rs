@@ -128,25 +128,6 @@ fn a_field_keeps_its_ttl() {
     assert_eq!([stage.ask("HGET k f"), stage.ask("HEXPIRETIME k FIELDS 1 f")], ["new", "4000000000"]);
 }
 
-/// Goal: below feature level 4 the page offers neither databases nor types, and a request for them says why it fails.
-#[test]
-fn an_older_level_has_only_strings() {
-    for node in
-        layouts(&[("cluster.max_level", "3")]).except(Layout::Shards, "placement rules need feature level 5")
-    {
-        let stage = Stage::new(node);
-        let page = stage.page("/keys");
-        assert!(
-            page.contains("New key") && !page.contains("name=\"database\"") && !page.contains("to_type"),
-            "{page}"
-        );
-        let other = stage.node.send("GET", "/keys?database=1", &[PAGE], b"");
-        for rejected in [other, stage.post("/keys/save", "name=k&type=list&value=v")] {
-            assert!(rejected.status == 409 && text(&rejected).contains("level 4"), "{}", text(&rejected));
-        }
-    }
-}
-
 /// Goal: the pages show each element once and lead back, whether the collection is packed or not.
 #[test]
 fn pages_show_every_element_once() {

@@ -111,12 +111,3 @@ fn the_page_adds_and_removes_rules() {
         assert_eq!(rules(&node), json!([]));
     }
 }
-
-/// Goal: below level 6 the Memory page opens, also on shards, and a change is rejected.
-#[test]
-fn the_page_opens_below_the_level_of_rules() {
-    for node in layouts(&[("cluster.max_level", "5")]) {
-        assert!(page(&node, "/analysis").contains("There are no rules"));
-        assert_eq!(submit(&node, "class=last").status, 409);
-    }
-}

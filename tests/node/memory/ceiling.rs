@@ -35,16 +35,13 @@ fn a_cache_evicts_for_its_container() {
     link.check(&[("EXISTS lock:a jobs padded:199", "3"), ("CONFIG GET maxmemory", "[maxmemory 134217728]")]);
 }
 
-/// Goal: a store that may not evict, or whose log the previous release must read, loses no key.
+/// Goal: a store that may not evict loses no key.
 #[test]
 fn other_stores_reject_writes() {
-    for setting in [("store.eviction", "noeviction"), ("cluster.max_level", "6")] {
-        let Some((_directory, _node, mut link)) = start_limited(64 * MIB, &[CACHE, LRU, setting]) else {
-            return;
-        };
-        assert!(link.set_pages(0..64 * 80).unwrap_err().starts_with("-OOM"));
-        assert_eq!(link.info("stats", "evicted_keys"), 0);
-    }
+    let settings = [CACHE, ("store.eviction", "noeviction")];
+    let Some((_directory, _node, mut link)) = start_limited(64 * MIB, &settings) else { return };
+    assert!(link.set_pages(0..64 * 80).unwrap_err().starts_with("-OOM"));
+    assert_eq!(link.info("stats", "evicted_keys"), 0);
 }
 
 /// Goal: a write that the next eviction would remove is rejected, so no two clients get one lock.

@@ -34,7 +34,6 @@ fn only_the_files_of_a_standalone_redis_turn_it_off() {
         ("--appendonly yes --aof-use-rdb-preamble no", None, false),
         ("--appendonly no", Some(("KVORUM_RESP__CLUSTER_MODE", "true")), true),
         ("--appendonly no", Some(("KVORUM_ANNOUNCE_CLUSTER", "yes")), true),
-        ("--appendonly no", Some(("KVORUM_CLUSTER__MAX_LEVEL", "7")), true),
     ];
     for (flags, variable, is_on) in cases {
         let mut server = Server::new();
@@ -90,20 +89,6 @@ fn the_choice_covers_all_shards() {
     let (_places, [mut first, mut second]) = pair();
     Link::to_node(&mut second).check(&[("CONFIG SET announce-cluster no", "OK")]);
     assert!(!announces(Link::to_node(&mut first)) && !announces(Link::to_node(&mut second)));
-}
-
-#[test]
-fn a_lower_level_cannot_store_the_choice() {
-    let mut server = Server::new();
-    server.set("KVORUM_CLUSTER__MAX_LEVEL", 7);
-    server.start(&[]).check(&[
-        ("CONFIG SET announce-cluster yes", "OK"),
-        ("CONFIG SET announce-cluster no", "-ERR announce-cluster needs feature level 8"),
-    ]);
-    server
-        .start(&["--announce-cluster no", "--maxmemory 64m"])
-        .check(&[("CONFIG GET maxmemory", "[maxmemory 64000000]")]);
-    server.assert_logged("announce-cluster needs feature level 8");
 }
 
 #[test]

@@ -31,11 +31,8 @@ fn add_defaults(server: &mut Server) {
 }
 
 /// A server that has run alone, with the settings of the first of three nodes.
-fn growing(max_level: Option<u8>) -> Server {
+fn growing() -> Server {
     let mut server = Server::new();
-    if let Some(level) = max_level {
-        server.set("KVORUM_CLUSTER__MAX_LEVEL", level);
-    }
     server.start(&[]).check(&[("RPUSH queue:mail job", "1")]);
     server.stop();
     server.set("KVORUM_PEER__LISTEN", free_port());
@@ -46,7 +43,7 @@ fn growing(max_level: Option<u8>) -> Server {
 /// Goal: a queue of the single server outlasts a cache that overflows. Rules that an admin removes do not return.
 #[test]
 fn a_growing_server_protects_its_queues() {
-    let mut server = growing(None);
+    let mut server = growing();
     for jobs in ["1", "0"] {
         start_ready(&mut server, &["--maxmemory 1mb", "--maxmemory-policy allkeys-lru"]);
         // A change of no rule waits until every key has its class.
@@ -61,16 +58,11 @@ fn a_growing_server_protects_its_queues() {
 }
 
 #[test]
-fn directives_and_old_levels_keep_their_redelivery() {
-    for (level, flag, prefixes) in [
-        (None, "--redeliver-prefixes mail", "mail"),
-        (None, "--redeliver-pops no", ""),
-        (Some(5), "--hz 10", ""),
-    ] {
-        let mut server = growing(level);
+fn directives_keep_their_redelivery() {
+    for (flag, prefixes) in [("--redeliver-prefixes mail", "mail"), ("--redeliver-pops no", "")] {
+        let mut server = growing();
         start_ready(&mut server, &[flag]);
         server.connect().check(&[(GET_PREFIXES, &format!("[redeliver-prefixes {prefixes}]"))]);
-        assert!(!server.log().contains("cannot store"), "{}", server.log());
     }
 }
 

@@ -3,9 +3,9 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
-use crate::harness::layout::{Layout, alone, layouts};
+use crate::harness::layout::layouts;
 use crate::harness::link::Link;
-use crate::harness::{Node, PATIENCE, eventually};
+use crate::harness::{PATIENCE, eventually};
 
 /// Goal: a key that one pipeline removes and makes again does not expire with the old one.
 #[test]
@@ -49,9 +49,7 @@ fn a_failed_watch_stops_its_transaction() {
 /// Goal: the usual rate limiter, and an edit beside a read of the counter, succeed while others count without a pause.
 #[test]
 fn a_hot_key_starves_no_rate_limiter() {
-    // Level 3 has no rounds, so a command that reads its key first can lose against other writers.
-    let without_rounds = std::iter::once_with(|| Layout::Single.start(&[("cluster.max_level", "3")]));
-    for mut node in layouts(&[]).chain(without_rounds) {
+    for mut node in layouts(&[]) {
         let mut link = Link::to_node(&mut node);
         let address = node.address();
         let is_done = AtomicBool::new(false);
@@ -79,32 +77,6 @@ fn a_hot_key_starves_no_rate_limiter() {
             is_done.store(true, Ordering::Relaxed);
         });
     }
-}
-
-/// Goal: without rounds, apply decides the condition of EXPIRE. A read before it could lose against other writers.
-#[test]
-fn a_condition_on_a_deadline_is_decided_in_the_log() {
-    let (_directory, mut node) = alone(&[("cluster.max_level", "3")]);
-    let mut link = Link::to_node(&mut node);
-    let last_index = || node.get("/v1/stats").json()["wal"]["last_index"].as_u64().expect("an index");
-    assert_eq!(link.pipeline(&["SET k 1 EX 1000"]), ["+OK"]);
-    let before = last_index();
-    for _ in 0..10 {
-        assert_eq!(link.pipeline(&["EXPIRE k 5 NX"]), [":0"]);
-    }
-    eventually("each command has an entry", || (last_index() >= before + 10).then_some(()));
-}
-
-/// Goal: at a level without conditions on deadlines they work too, and the node can read its log again.
-#[test]
-fn conditions_on_deadlines_keep_to_the_level() {
-    let level = [("cluster.max_level", "2")];
-    let (directory, mut node) = alone(&level);
-    let mut link = Link::to_node(&mut node);
-    let replies = link.pipeline(&["SET k 1", "EXPIRE k 1000 XX", "EXPIRE k 1000 NX", "EXPIRE k 5 NX"]);
-    assert_eq!(replies, ["+OK", ":0", ":1", ":0"]);
-    node.kill();
-    assert!(Node::start_with(directory.path(), &level).get("/v1/kv/k").header("kvorum-ttl-ms").is_some());
 }
 
 /// Goal: CLIENT REPLY SKIP skips one reply, also that of an unknown command.

@@ -155,12 +155,3 @@ fn a_restore_treats_fields_as_keys() {
         link.check(&[("HPEXPIRETIME h FIELDS 1 a", &format!("[{deadline}]"))]);
     }
 }
-
-/// Goal: a cluster that may still roll back stores no deadline of a field.
-#[test]
-fn deadlines_of_fields_need_level_5() {
-    let (_directory, mut node) = alone(&[("cluster.max_level", "4")]);
-    let mut link = Link::to_node(&mut node);
-    link.check(&[("HSET h a 1", "1"), ("HINCRBY h a 1", "2")]);
-    assert!(link.call("HEXPIRE h 10 FIELDS 1 a").contains("feature level"));
-}

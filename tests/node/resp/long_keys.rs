@@ -37,20 +37,6 @@ fn they_work_as_short_ones_do() {
 }
 
 #[test]
-fn they_wait_for_their_level() {
-    for mut node in layouts(&[("cluster.max_level", "8")]) {
-        let (mut link, key) = (Link::to_node(&mut node), "k".repeat(4_097));
-        let error = "-ERR the key has 4097 bytes; the maximum is 4096";
-        for write in ["SET ? v", "MSET a 1 b 1 c 1 ? 1", "RPUSH ? x"] {
-            link.check(&[(&write.replace('?', &key), error)]);
-        }
-        assert!(link.eval("return redis.call('set', ARGV[1], 1)", &format!("0 {key}")).contains("level 9"));
-        node.put(&format!("/v1/kv/{key}"), b"v").problem(400, "key-too-large");
-        link.check(&[(&format!("GET {key}"), "nil"), (&format!("DEL a {key}"), "0"), ("DBSIZE", "0")]);
-    }
-}
-
-#[test]
 fn they_move_between_shards() {
     let (_places, [mut first, _second]) = shards::joined([1, 1].map(shards::places));
     let mut link = Link::to_node(&mut first);

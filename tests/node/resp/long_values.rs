@@ -1,5 +1,7 @@
 //! Values and commands that exceed a transaction of the log.
 
+use crate::harness::Node;
+use crate::harness::fixture::Fixture;
 use crate::harness::layout::{alone, layouts};
 use crate::harness::link::Link;
 use crate::harness::long::{LONG_BYTES, long_value};
@@ -114,20 +116,14 @@ fn a_limit_is_named_and_the_connection_stays() {
     link.check(&[("EXEC", "-EXECABORT"), ("DBSIZE", "0")]);
 }
 
-/// Goal: a store of an earlier level keeps its limit, and each error names the next step.
+/// Goal: a store of an earlier level keeps its limit, and the error names the next step.
 #[test]
 fn an_earlier_store_keeps_its_limit() {
-    let (directory, mut node) = alone(&[("cluster.max_level", "7")]);
+    let (_fixture, folder) = Fixture::cluster("rules-fad60e6c", "late-key-limit-4");
+    let mut node = Node::start_with(&folder.join("0"), &[("resp.listen", "127.0.0.1:0")]);
     let value = long_value(3);
     let mut link = Link::to_node(&mut node);
     link.check(&[("CONFIG GET proto-max-bulk-len", "[proto-max-bulk-len 16711680]")]);
-    assert!(link.call_with("SET a ?", &value).contains("kvorum cluster level raise"));
-    assert!(link.call("CONFIG SET proto-max-bulk-len 20mb").contains("feature level 8"));
-    node.terminate();
-
-    let mut node = crate::harness::Node::start_with(directory.path(), &[("resp.listen", "127.0.0.1:0")]);
-    assert!(node.client(&["cluster", "level", "raise"]).status.success());
-    let mut link = Link::to_node(&mut node);
     assert!(link.call_with("SET a ?", &value).contains("kvorum cluster settings --max-value-bytes"));
     assert!(node.client(&["cluster", "settings", "--max-value-bytes", "100MiB"]).status.success());
     assert_eq!(link.call_with("SET a ?", &value), "OK");

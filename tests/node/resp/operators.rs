@@ -46,18 +46,6 @@ fn wrong_values_change_nothing() {
     ]);
 }
 
-/// Goal: below the feature level, a parameter can only be set to the value that it has, and nothing new is written.
-#[test]
-fn parameters_need_their_level() {
-    let (_directory, mut node) = alone(&[("cluster.max_level", "4")]);
-    let mut link = Link::to_node(&mut node);
-    link.check(&[
-        ("CONFIG SET maxmemory 100mb timeout 5", "-ERR timeout needs feature level 5"),
-        ("CONFIG SET timeout 0 maxmemory-policy allkeys-lru", "OK"),
-        ("CONFIG GET maxmemory* timeout", "[maxmemory 0 maxmemory-policy noeviction timeout 0]"),
-    ]);
-}
-
 /// Goal: the time limit that one node is given stops scripts at the leader of any shard.
 #[test]
 fn the_script_time_limit_takes_effect() {

@@ -1,13 +1,9 @@
-//! The eviction policies of feature level 5.
-
-use serde_json::json;
+//! The eviction policies `volatile-lfu`, `volatile-random` and `allkeys-random`.
 
 use crate::harness::Node;
 use crate::harness::layout::{alone, layouts};
 use crate::harness::link::Link;
 use crate::harness::replies::words;
-
-const POLICIES: [&str; 3] = ["volatile-lfu", "volatile-random", "allkeys-random"];
 
 fn set_all(link: &mut Link, prefix: &str, count: usize, options: &str) {
     let lines: Vec<_> = (0..count).map(|n| format!("SET {prefix}{n} v{options}")).collect();
@@ -81,17 +77,6 @@ fn volatile_lfu_keeps_used_keys() {
     assert_eq!([present(&mut link, "plain", 20), present(&mut link, "hot", 20)], [20, 20]);
     set_all(&mut link, "plain", 100, "");
     link.check(&[("SET more v", "-OOM")]);
-}
-
-#[test]
-fn policies_need_level_5() {
-    let (_directory, mut node) = alone(&[("cluster.max_level", "4"), ("store.eviction", "volatile-lfu")]);
-    assert_eq!(node.get("/v1/cluster/settings").json()["eviction"], json!("volatile-lru"));
-    let mut link = Link::to_node(&mut node);
-    for policy in POLICIES {
-        let reply = link.call(&format!("CONFIG SET maxmemory-policy {policy}"));
-        assert!(reply.contains(&format!("`{policy}` needs feature level 5")), "{reply}");
-    }
 }
 
 /// Goal: the existing keys of a script are no victims. It gets an error once only they are left.

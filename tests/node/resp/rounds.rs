@@ -35,15 +35,13 @@ pub(super) fn under_load(node: &mut Node, clients: usize, command: &str, test: i
 /// Goal: the time in the store stands still while nobody writes, but commands see the present time.
 #[test]
 fn a_deadline_that_passed_while_the_node_was_idle_has_passed() {
-    for level in ["3", "4", "5"] {
-        let (_directory, mut node) = alone(&[("cluster.max_level", level)]);
-        let mut link = Link::to_node(&mut node);
-        link.check(&[("SET clock 1 EX 1000", "OK")]);
-        let deadline = link.cluster_time("clock") + 20;
-        eventually("time passes", || (link.cluster_time("clock") > deadline + 20).then_some(()));
-        let replies = link.calls(&[&format!("SET x 1 PXAT {deadline}"), "APPEND x y", "GET x", "PTTL x"]);
-        assert_eq!(replies, ["OK", "1", "y", "-1"], "level {level}");
-    }
+    let (_directory, mut node) = alone(&[]);
+    let mut link = Link::to_node(&mut node);
+    link.check(&[("SET clock 1 EX 1000", "OK")]);
+    let deadline = link.cluster_time("clock") + 20;
+    eventually("time passes", || (link.cluster_time("clock") > deadline + 20).then_some(()));
+    let replies = link.calls(&[&format!("SET x 1 PXAT {deadline}"), "APPEND x y", "GET x", "PTTL x"]);
+    assert_eq!(replies, ["OK", "1", "y", "-1"]);
 }
 
 /// Goal: a lock that is requested during a slow command does not get the time at which that command began.

@@ -96,10 +96,3 @@ fn written_keys_stay_protected_after_a_swap() {
     assert_eq!(exec(&mut link, &["SET soon 1 EX 1000", "SWAPDB 0 1"]), "[OK OK]");
     link.check(&[("SELECT 1", "OK"), ("MGET soon late later", "[1 nil 1]")]);
 }
-
-#[test]
-fn a_swap_needs_level_5() {
-    let (_directory, mut node) = alone(&[("cluster.max_level", "4")]);
-    let reply = Link::to_node(&mut node).call("SWAPDB 0 1");
-    assert!(reply.contains("needs feature level 5"), "{reply}");
-}

@@ -108,11 +108,10 @@ fn a_batch_arrives_together() {
 /// Goal: a wrong request gets an error that names its cause, and no stream.
 #[test]
 fn wrong_requests_are_rejected() {
-    for node in layouts(&[("cluster.max_level", "8")]) {
+    for node in layouts(&[]) {
         let reject = |query: &str, headers: &[(&str, &str)]| {
             Events::open(node.address(), &format!("/v1/watch?{query}"), headers).err().expect("no stream")
         };
-        let long = "k".repeat(4_097);
         for (query, cause) in [
             ("key=a&prefix=b", "mutually exclusive"),
             ("key=", "empty"),
@@ -120,12 +119,10 @@ fn wrong_requests_are_rejected() {
             ("after=", "after: invalid position"),
             ("values=1", "true or false"),
             ("keys=a", "unknown query parameter"),
-            (&format!("prefix={long}"), "at most 4096"),
         ] {
             let problem = reject(query, &[]).problem(400, "invalid-argument");
             assert!(problem["detail"].to_string().contains(cause), "{problem}");
         }
-        reject(&format!("key={long}"), &[]).problem(400, "key-too-large");
         let problem = reject("", &[("Last-Event-ID", "x")]).problem(400, "invalid-argument");
         assert!(problem["detail"].to_string().contains("Last-Event-ID"), "{problem}");
         reject("", &[("Accept", "application/*")]).problem(406, "not-acceptable");

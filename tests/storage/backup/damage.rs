@@ -50,11 +50,7 @@ fn every_truncation_is_refused() {
 /// Goal: a backup of a newer version is not mistaken for a damaged one.
 #[test]
 fn a_newer_level_is_refused_as_such() {
-    let (mut bytes, _) = runtime().block_on(backup());
-    bytes[10] = 0xFF;
-    let checksum = crc32c::crc32c(&bytes[..16]);
-    bytes[16..20].copy_from_slice(&checksum.to_le_bytes());
-    let disk = disk_with(&bytes);
+    let disk = disk_with(&with_unknown_level(runtime().block_on(backup()).0));
     let error = restore_on(&disk, &clock(), Lifetimes::Deadline).expect_err("a refusal");
     assert!(matches!(error, OpenError::LevelTooHigh(_)), "{error}");
     assert_empty(&disk, "newer");

@@ -8,7 +8,6 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use kvorum::clock::SystemClock;
 use kvorum::disk::{Disk, Faulty};
-use kvorum::model::Level;
 use kvorum::raft::{Config, Lifetimes, Node, OpenError, Options, PeerConfig};
 use tokio::time::timeout;
 
@@ -179,11 +178,9 @@ fn an_unfinished_recovery_is_not_overwritten() {
 #[test]
 fn a_backup_of_a_higher_level_is_refused() {
     runtime().block_on(async {
-        let (bytes, _) = backup().await;
-        let disk = disk_with(&bytes);
+        let disk = disk_with(&with_unknown_level(backup().await.0));
         let mut seeded = options(&disk, &clock());
         seeded.restore_from = Some(what(Lifetimes::Deadline));
-        seeded.max_level = Level::FIRST;
         let error = Node::open(seeded).await.err().expect("a refusal");
         assert!(matches!(error, OpenError::LevelTooHigh(_)), "{error}");
         let names = disk.read_dir(data_dir()).expect("a directory");

@@ -129,6 +129,14 @@ pub(crate) fn bytes_of(mut backup: Backup) -> Vec<u8> {
     }
 }
 
+/// The backup with a feature level in its header that no version has.
+pub(crate) fn with_unknown_level(mut backup: Vec<u8>) -> Vec<u8> {
+    backup[10] = 0xFF;
+    let checksum = crc32c::crc32c(&backup[..16]);
+    backup[16..20].copy_from_slice(&checksum.to_le_bytes());
+    backup
+}
+
 /// A disk with this backup on it and nothing else.
 pub(crate) fn disk_with(backup: &[u8]) -> Faulty {
     let disk = Faulty::new();

@@ -169,14 +169,13 @@ fn audited_keys(node: &Node) -> u64 {
 /// Goal: under every policy and limit, `--evict` takes only other keys, also in a later run, and reports those that do not fit.
 #[test]
 fn no_returned_key_is_evicted() {
-    for (policy, limit, level) in [
-        ("allkeys-lru", "store.max_keys=400", "7"),
-        ("allkeys-random", "store.max_bytes=400000", "7"),
-        ("volatile-ttl", "store.max_bytes=400000", "6"),
+    for (policy, limit) in [
+        ("allkeys-lru", "store.max_keys=400"),
+        ("allkeys-random", "store.max_bytes=400000"),
+        ("volatile-ttl", "store.max_bytes=400000"),
     ] {
         let workspace = Workspace::new();
-        let settings =
-            [("resp.listen", "127.0.0.1:0"), ("cluster.max_level", level), limit.split_once('=').unwrap()];
+        let settings = [("resp.listen", "127.0.0.1:0"), limit.split_once('=').unwrap()];
         let mut node = Node::start_with(&workspace.path("data"), &settings);
         let mut link = Link::to_node(&mut node);
         workspace.run("evict rule --prefix lock last --data-dir data", 0);
