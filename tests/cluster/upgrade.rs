@@ -5,6 +5,7 @@ use std::net::TcpStream;
 use std::process::Command;
 
 use kvorum::model::Level;
+use serde_json::json;
 
 use super::followed::{Followers, setting};
 use super::load::{Load, nothing_is_lost};
@@ -20,21 +21,132 @@ fn transfer(nodes: &[Node], next: usize) {
     });
 }
 
-/// Goal: a rolling upgrade and a rollback lose no write. At each step every node leads once, and the restarted
-/// node catches up from a snapshot.
+fn released() -> String {
+    std::env::var("KVORUM_RELEASED_BIN").expect("the path of the released program")
+}
+
+/// Starts three nodes, each with its program and further settings.
+fn start_three(places: &Cluster, nodes: [(&str, &[(&str, &str)]); 3]) -> Vec<Node> {
+    let begin =
+        |n: usize| places.try_begin_as(Command::new(nodes[n].0), places.path(n), places.peers[n], nodes[n].1);
+    [0, 1, 2].map(begin).map(|node| node.join().expect("no panic").expect("it starts")).into()
+}
+
+/// Three nodes of the release that support no level above this one.
+fn start_held(places: &Cluster, level: u16) -> Vec<Node> {
+    let nodes = start_three(places, [(&released(), &[("cluster.max_level", &level.to_string())]); 3]);
+    nodes.iter().for_each(await_ready);
+    settled(&nodes[0], 3, 3);
+    nodes
+}
+
+/// Three nodes of the release whose cluster has not raised this level.
+fn start_released(places: &Cluster, level: u16) -> Vec<Node> {
+    drop(start_held(places, level));
+    let nodes = start_three(places, [(&released(), &[]); 3]);
+    nodes.iter().for_each(await_ready);
+    settled(&nodes[0], 3, 3);
+    assert_eq!(cluster(&nodes[0])["level"], level);
+    nodes
+}
+
+/// Goal: at any level, a rolling upgrade and a rollback lose no write. The first node of this version asks a leader of the
+/// release for the raise.
 #[test]
 #[ignore = "needs the last release in KVORUM_RELEASED_BIN: `.ci/run full` runs it"]
 fn a_cluster_of_the_last_release_upgrades_and_rolls_back() {
-    let released = std::env::var("KVORUM_RELEASED_BIN").expect("the path of the released program");
-    let places = Cluster::of(3, 3).with("cluster.state_hash_every", "16").with("wal.keep_bytes", "0");
+    for level in [4, 8, 9] {
+        let places = hashing_places();
+        roll_under_load(&places, start_released(&places, level));
+    }
+}
+
+/// Goal: a node of this version that wins an election below the floor raises the level, and the release follows it.
+#[test]
+#[ignore = "needs the last release in KVORUM_RELEASED_BIN: `.ci/run full` runs it"]
+fn a_new_leader_raises_the_level_of_the_last_release() {
+    const PATIENT: &[(&str, &str)] = &[("raft.election_min_ms", "4000"), ("raft.election_max_ms", "5000")];
+    for level in [4, 8] {
+        let places = hashing_places();
+        let nodes = start_held(&places, level);
+        // No other node has a longer log then.
+        transfer(&nodes, 0);
+        serves(&nodes, "old");
+        nodes.into_iter().rev().for_each(Node::kill);
+        let nodes = start_three(&places, [(PROGRAM, &[]), (&released(), PATIENT), (&released(), PATIENT)]);
+        nodes.iter().for_each(await_ready);
+        assert_eq!(leader_of(&nodes), 0);
+        assert_eq!(cluster(&nodes[0])["level"], Level::FLOOR.0);
+        assert_eq!(nodes[0].get("/v1/kv/old-2").status, 200);
+        roll_under_load(&places, nodes);
+    }
+}
+
+/// Goal: two members that do not support the floor keep their level and their clients. The new node is unready, names
+/// one of them, and can be rolled back.
+#[test]
+#[ignore = "needs the last release in KVORUM_RELEASED_BIN: `.ci/run full` runs it"]
+fn an_older_member_stops_the_upgrade_and_loses_nothing() {
+    let places = hashing_places();
+    let mut nodes = start_held(&places, 8);
+    let load = Load::paced(&[&nodes[1], &nodes[2]]);
+    assert_eq!(nodes.remove(0).terminate().status, Some(0));
+    let new = places.start(0);
+    let older = Vec::from_iter(nodes.iter().map(|node| format!("member {} ", id(node))));
+    // The second leader is elected while the new node runs.
+    for leader in [0, 1] {
+        transfer(&nodes, leader);
+        eventually("the probe names a member", || {
+            let problem = new.get("/readyz").problem(503, "unavailable");
+            older.iter().any(|member| problem["detail"].to_string().contains(member)).then_some(())
+        });
+        load.goes_on(20);
+        serves(&nodes, "held");
+    }
+    assert_eq!(new.terminate().status, Some(0));
+    let starting = places.try_begin_as(Command::new(released()), places.path(0), places.peers[0], &[]);
+    nodes.insert(0, starting.join().expect("no panic").expect("a rollback works"));
+    settled(&nodes[0], 3, 3);
+    let results = load.stop();
+    for node in &nodes {
+        nothing_is_lost(node, &results);
+        assert_eq!(cluster(node)["level"], 8);
+    }
+    one_history(&nodes);
+}
+
+/// Goal: a quorum of this version raises the level without an older member. That member then ends by itself, and follows
+/// once it is upgraded.
+#[test]
+#[ignore = "needs the last release in KVORUM_RELEASED_BIN: `.ci/run full` runs it"]
+fn a_quorum_raises_the_level_without_an_older_member() {
+    let places = hashing_places();
+    serves(&start_held(&places, 8), "old");
+    let mut nodes = Vec::from([0, 1].map(|n| places.begin(n)).map(|node| node.join().expect("it starts")));
+    nodes.iter().for_each(await_ready);
+    let held = [("cluster.max_level", "8")];
+    let older = places.try_begin_as(Command::new(released()), places.path(2), places.peers[2], &held);
+    let ended = older.join().expect("no panic").map_or_else(|ended| ended, Node::ended);
+    assert_eq!(ended.status, Some(77), "{}", ended.said);
+    nodes.push(places.start(2));
+    await_ready(&nodes[2]);
+    assert_eq!(nodes[2].get("/v1/kv/old-2").status, 200);
+    serves(&nodes, "new");
+    one_history(&nodes);
+}
+
+fn hashing_places() -> Cluster {
+    Cluster::of(3, 3).with("cluster.state_hash_every", "1").with("wal.keep_bytes", "0")
+}
+
+/// Upgrades each node, rolls each back, and upgrades each again. At each step every node leads once, and the restarted node
+/// catches up from a snapshot.
+fn roll_under_load(places: &Cluster, mut nodes: Vec<Node>) {
     let begin = |program: &str, n: usize| {
         places.try_begin_as(Command::new(program), places.path(n), places.peers[n], &[])
     };
-    let starting = [0, 1, 2].map(|n| begin(&released, n));
-    let mut nodes = Vec::from(starting.map(|node| node.join().expect("no panic").expect("it starts")));
-    settled(&nodes[0], 3, 3);
     let load = Load::on(&[&nodes[1], &nodes[2]]);
-    for program in [PROGRAM, &released] {
+    for program in [PROGRAM, &released(), PROGRAM] {
         for n in 0..3 {
             let stopping = nodes.remove(n);
             load.turn_to(&[&nodes[0], &nodes[1]]);
@@ -44,6 +156,8 @@ fn a_cluster_of_the_last_release_upgrades_and_rolls_back() {
                 assert!(node.client(&["compact"]).status.success());
             }
             nodes.insert(n, begin(program, n).join().expect("no panic").expect("it starts"));
+            await_ready(&nodes[n]);
+            assert_eq!(cluster(&nodes[n])["level"], Level::FLOOR.0);
             for (next, node) in nodes.iter().enumerate() {
                 settled(node, 3, 3);
                 transfer(&nodes, next);
@@ -61,7 +175,7 @@ fn a_cluster_of_the_last_release_upgrades_and_rolls_back() {
 #[test]
 #[ignore = "needs the last release in KVORUM_RELEASED_BIN: `.ci/run full` runs it"]
 fn an_upgrade_and_a_rollback_apply_only_changed_settings() {
-    let released = std::env::var("KVORUM_RELEASED_BIN").expect("the path of the released program");
+    let released = released();
     let places = Followers(Cluster::of(1, 1));
     let steps = [(PROGRAM, 7, 7), (&released, 7, 9), (PROGRAM, 7, 9), (&released, 8, 8), (PROGRAM, 6, 6)];
     for (program, in_file, expected) in steps {
@@ -81,7 +195,7 @@ fn an_upgrade_and_a_rollback_apply_only_changed_settings() {
 #[test]
 #[ignore = "needs the last release in KVORUM_RELEASED_BIN: `.ci/run full` runs it"]
 fn clients_of_either_version_are_within_reach() {
-    let released = std::env::var("KVORUM_RELEASED_BIN").expect("the path of the released program");
+    let released = released();
     let places = Cluster::of(2, 2).with("resp.listen", "127.0.0.1:0");
     let old = places.try_begin_as(Command::new(released), places.path(0), places.peers[0], &[]);
     let mut nodes =
@@ -103,24 +217,17 @@ fn clients_of_either_version_are_within_reach() {
 #[ignore = "needs the last release in KVORUM_RELEASED_BIN: `.ci/run full` runs it"]
 fn redis_commands_work_throughout_an_upgrade() {
     // A cluster of the release may not have raised its level yet.
-    for level in [4, 5, 6, 7, 8, 9] {
-        upgrade_under_commands(level);
-    }
+    (1..=Level::FLOOR.0).for_each(upgrade_under_commands);
 }
 
 fn upgrade_under_commands(level: u16) {
-    let released = std::env::var("KVORUM_RELEASED_BIN").expect("the path of the released program");
     let places = Cluster::of(3, 3).with("cluster.state_hash_every", "1").with("resp.listen", "127.0.0.1:0");
-    let max_level = level.to_string();
-    let settings = [("cluster.max_level", max_level.as_str())];
-    let starting = [0, 1, 2]
-        .map(|n| places.try_begin_as(Command::new(&released), places.path(n), places.peers[n], &settings));
-    let mut nodes = Vec::from(starting.map(|node| node.join().expect("no panic").expect("it starts")));
-    settled(&nodes[0], 3, 3);
+    let mut nodes = start_released(&places, level);
     let mut edits = 0;
     for upgraded in 0..3 {
         assert_eq!(nodes.remove(upgraded).terminate().status, Some(0));
         nodes.insert(upgraded, places.start(upgraded));
+        await_ready(&nodes[upgraded]);
         // Node 2 is the last one of the release.
         for leader in [2, 0] {
             settled(&nodes[upgraded], 3, 3);
@@ -130,11 +237,6 @@ fn upgrade_under_commands(level: u16) {
                 edit_strings(&mut Link::to_node(node), edits);
                 edit_collections(&mut Link::to_node(node), LOW, edits);
             }
-            // A command of a higher level fails by itself.
-            let replies =
-                Link::to_node(&mut nodes[0]).calls(&["HSET h f 1", "HEXPIRE h 9 FIELDS 1 f", "DEL h"]);
-            let expected = if level < 5 { "feature level 5" } else { "[1]" };
-            assert!(replies[0] == "1" && replies[1].contains(expected) && replies[2] == "1", "{replies:?}");
         }
     }
     raise_level(&nodes[1]);
@@ -151,8 +253,8 @@ fn upgrade_under_commands(level: u16) {
 #[test]
 #[ignore = "needs the last release in KVORUM_RELEASED_BIN: `.ci/run full` runs it"]
 fn two_shards_of_the_last_release_upgrade_one_after_the_other() {
-    let released = std::env::var("KVORUM_RELEASED_BIN").expect("the path of the released program");
-    let mut shards = Shards::start(&released);
+    let released = released();
+    let mut shards = Shards::start(Level::FLOOR.0);
     rig::add(&shards.nodes[0][0], &shards.places[1]);
     rig::rebalance(&shards.nodes[0][0]);
     shards.serve();
@@ -177,6 +279,35 @@ fn two_shards_of_the_last_release_upgrade_one_after_the_other() {
     }
 }
 
+/// Goal: at any level, a move outlasts the upgrade of both its shards and the rollback of one, and loses no key.
+#[test]
+#[ignore = "needs the last release in KVORUM_RELEASED_BIN: `.ci/run full` runs it"]
+fn a_move_outlasts_an_upgrade_and_a_rollback() {
+    const KEYS: usize = 4_000;
+    for (level, first) in [(4, 0), (8, 1), (9, 0)] {
+        let mut shards = Shards::start(level);
+        rig::fill(&mut Link::to_node(&mut shards.nodes[0][0]), KEYS, 1_000);
+        rig::add(&shards.nodes[0][0], &shards.places[1]);
+        rig::rebalance_slowly(&shards.nodes[0][0]);
+        shards.roll(first, PROGRAM);
+        assert_ne!(rig::shards(&shards.nodes[0][0])["moves"], json!([]), "level {level}");
+        shards.roll(1 - first, PROGRAM);
+        shards.roll(first, &released());
+        let all = rig::at_rest(&shards.nodes[0][0]);
+        assert!(all["failure"].is_null() && rig::column(&all, "keys")[1] > 1_000, "level {level}: {all}");
+        shards.serve();
+        for node in shards.nodes.iter_mut().flatten() {
+            let values =
+                Link::to_node(node).calls(&Vec::from_iter((0..KEYS).map(|n| format!("GET key:{n}"))));
+            assert!(
+                values.iter().enumerate().all(|(n, value)| *value == format!("{n:01000}")),
+                "level {level}"
+            );
+            assert_eq!(cluster(node)["state_hash_mismatches"], 0);
+        }
+    }
+}
+
 /// Two shards of three nodes.
 struct Shards {
     nodes: [Vec<Node>; 2],
@@ -186,14 +317,10 @@ struct Shards {
 }
 
 impl Shards {
-    fn start(program: &str) -> Shards {
+    /// Starts them with the release, at this level.
+    fn start(level: u16) -> Shards {
         let places = [rig::places(3), rig::places(3)];
-        let nodes = places.each_ref().map(|places| {
-            let begin = |n| places.try_begin_as(Command::new(program), places.path(n), places.peers[n], &[]);
-            let nodes = [0, 1, 2].map(begin).map(|node| node.join().expect("no panic").expect("it starts"));
-            settled(&nodes[0], 3, 3);
-            Vec::from(nodes)
-        });
+        let nodes = places.each_ref().map(|places| start_released(places, level));
         Shards { nodes, places, edits: 0 }
     }
 
@@ -204,6 +331,7 @@ impl Shards {
             assert_eq!(nodes.remove(n).terminate().status, Some(0));
             let starting = places.try_begin_as(Command::new(program), places.path(n), places.peers[n], &[]);
             nodes.insert(n, starting.join().expect("no panic").expect("it starts"));
+            await_ready(&nodes[n]);
             settled(&nodes[n], 3, 3);
             transfer(nodes, n);
             self.serve();

@@ -25,6 +25,9 @@ pub(crate) const DATA: &str = "/data";
 /// The port of host 0.
 const PORT: u16 = 7_000;
 
+/// The port of host 0 in the fixtures of three members.
+const RECORDED_PORT: u16 = 20_092;
+
 /// Longest time of a sync on a healthy disk, in microseconds.
 pub(crate) const SYNC_US: u64 = 2_000;
 
@@ -53,6 +56,7 @@ pub(crate) struct Host {
     pub(crate) clock: SimClock,
     pub(crate) processor: Arc<Processor>,
     latency_us: Arc<Mutex<(u64, u64)>>,
+    listen: SocketAddr,
     pub(crate) seeds: Vec<String>,
     pub(crate) learner: bool,
     /// The timeouts of its next process.
@@ -83,7 +87,7 @@ pub(crate) fn address(number: usize) -> SocketAddr {
 }
 
 fn number_of(address: SocketAddr) -> usize {
-    usize::from(address.port() - PORT)
+    usize::from(address.port() - if address.port() < RECORDED_PORT { PORT } else { RECORDED_PORT })
 }
 
 impl Host {
@@ -101,6 +105,7 @@ impl Host {
             clock,
             processor: Arc::new(Processor::new(random.fork(2))),
             latency_us: Arc::new(Mutex::new((SYNC_US / 4, SYNC_US))),
+            listen: address(number),
             seeds: seeds.iter().map(|seed| address(*seed).to_string()).collect(),
             learner,
             raft: Mutex::default(),
@@ -114,6 +119,14 @@ impl Host {
         })
     }
 
+    /// One of the three members of a fixture, at its recorded address.
+    pub(crate) fn recorded(number: usize, image: Faulty, world: &World, random: Random) -> Arc<Host> {
+        let peers = [0, 1, 2].map(|n| SocketAddr::from(([127, 0, 0, 1], RECORDED_PORT + n)));
+        let new = Arc::into_inner(Host::new(number, &[], false, world, random)).expect("it has one owner");
+        let seeds = peers.map(|peer| peer.to_string()).into();
+        Arc::new(Host { listen: peers[number], seeds, image: Mutex::new(image), ..new })
+    }
+
     fn options(&self, disk: &SlowDisk) -> Options {
         Options {
             wal: wal::Config { segment_bytes: 64 << 10, cache_bytes: 32 << 10, ..wal::Config::default() },
@@ -121,7 +134,7 @@ impl Host {
             wal_keep_bytes: 0,
             snapshot: *self.snapshot.lock(),
             peer: PeerConfig {
-                listen: (!self.seeds.is_empty()).then(|| address(self.number)),
+                listen: (!self.seeds.is_empty()).then_some(self.listen),
                 seeds: self.seeds.clone(),
                 learner: self.learner,
                 replace_after: Duration::from_secs(3),

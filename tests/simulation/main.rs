@@ -43,6 +43,7 @@ mod overlap;
 mod pipe;
 mod processor;
 mod quiet;
+mod raise;
 mod random;
 mod reading;
 mod redis;

@@ -3,6 +3,10 @@
 #![cfg(test)]
 #![allow(clippy::disallowed_methods, reason = "tests read golden files and real clocks")]
 
+#[allow(dead_code, reason = "each test binary uses a part of the harness")]
+#[path = "../harness/fixture.rs"]
+mod fixture;
+
 mod backup;
 mod entries;
 mod raft;

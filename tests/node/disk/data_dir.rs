@@ -7,8 +7,10 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use crate::harness::fixture::Fixture;
 use crate::harness::tmpfs::Tmpfs;
 use crate::harness::{Ended, Node, PROGRAM, clean, program};
+use kvorum::model::Level;
 use serde_json::Value;
 
 fn directory() -> tempfile::TempDir {
@@ -400,4 +402,22 @@ fn a_full_disk_refuses_writes_only() {
     let node = Node::start(&data);
     all_there(&node);
     assert_eq!(node.terminate().status, Some(0));
+}
+
+/// Goal: a node that is held below the floor names the setting, and leaves its directory to the version that wrote it.
+#[test]
+fn a_maximum_level_below_the_floor_is_rejected() {
+    let fixture = Fixture::unpack("level-1");
+    let data = fixture.directory.path().join("killed");
+    let before = content(&data);
+    for level in (1..Level::FLOOR.0).map(|level| level.to_string()) {
+        let started = Node::try_start(Command::new(PROGRAM), &data, &[("cluster.max_level", &level)]);
+        let ended = started.err().expect("the node does not start");
+        assert!(ended.status == Some(78) && ended.said.contains("cluster.max_level"), "{ended:?}");
+        unchanged(&data, &before);
+        let checked =
+            program(&["config", "check"]).env("KVORUM_CLUSTER__MAX_LEVEL", level).output().expect("it runs");
+        let names_it = String::from_utf8_lossy(&checked.stderr).contains("cluster.max_level");
+        assert!(checked.status.code() == Some(78) && names_it, "{checked:?}");
+    }
 }

@@ -3,18 +3,21 @@
 use std::collections::BTreeSet;
 use std::net::UdpSocket;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use kvorum::model::Level;
+use rustix::process::Signal;
 use serde_json::{Value, json};
 
-use crate::harness::cluster::await_ready;
+use crate::harness::cluster::{await_ready, cluster};
 use crate::harness::fixture::{Fixture, read_json};
 use crate::harness::http::Connection;
 use crate::harness::link::Link;
 use crate::harness::ports::reserve;
 use crate::harness::series::series;
-use crate::harness::shards::at_rest;
+use crate::harness::shards::{HIGH, LOW, at_rest, post};
+use crate::harness::tmpfs::Tmpfs;
 use crate::harness::{Node, eventually, program, wait_for_value};
 use crate::redis_server::server::Server;
 
@@ -60,14 +63,20 @@ const DEPLOYED_ARCHIVES: [&str; 6] = [
 
 const JSON: [(&str, &str); 1] = [("Content-Type", "application/json")];
 
+/// A part of the log line of the raise.
+const NO_WAY_BACK: &str = "version 0.5 and earlier can no longer open it";
+
 const RESP: [(&str, &str); 1] = [("resp.listen", "127.0.0.1:0")];
 
 impl Fixture {
-    /// Checks users, settings and keys. Returns a connection that is logged in.
+    /// Checks users, settings and keys. The first write needs the floor. Returns a connection that is logged in.
     fn check(&self, node: &mut Node, version_offset: u64) -> Connection {
-        if self.expected["commands"].is_array() {
-            let (mut link, user) = (Link::to_node(node), &self.expected["users"][0]);
+        let mut link = Link::to_node(node);
+        if let Some(user) = self.expected["users"].get(0) {
             assert_eq!(link.ask(&["AUTH", text(&user["name"]), text(&user["token"])]), b"+OK\r\n");
+        }
+        write_long_key(&mut link, "");
+        if self.expected["commands"].is_array() {
             check_replies(&mut link, &self.expected);
         }
         let mut connection = node.connect();
@@ -77,17 +86,8 @@ impl Fixture {
             connection.log_in(user["token"].as_str().expect("a token"));
             assert_eq!(connection.send("GET", "/v1/auth/me", &[], b"").status, 200);
         }
+        self.check_keys(&mut connection, version_offset);
         let mut get = |path: &str| connection.send("GET", path, &[], b"");
-        let keys = self.expected["keys"].as_array().expect("a list");
-        for key in keys {
-            let path = key["path"].as_str().expect("a path");
-            let response = get(path);
-            let version: u64 = response.header("kvorum-version").expect(path).parse().expect("a number");
-            assert_eq!(BASE64_STANDARD.encode(&response.body), key["value"], "{path}");
-            assert_eq!(version - version_offset, key["version"], "{path}");
-            assert_eq!(get(&format!("{path}/ttl")).json()["expires_at"], key["expires_at"], "{path}");
-        }
-        assert_eq!(get("/v1/kv?limit=1000").json()["items"].as_array().map(Vec::len), Some(keys.len()));
         assert_eq!(get("/v1/stats").json()["store"]["max_keys"], 5000);
         let eviction = self.expected["eviction"].as_str().unwrap_or("lru");
         assert_eq!(get("/v1/cluster/settings").json()["eviction"], eviction);
@@ -100,6 +100,27 @@ impl Fixture {
         }
         connection
     }
+
+    fn check_keys(&self, connection: &mut Connection, version_offset: u64) {
+        let mut get = |path: &str| connection.send("GET", path, &[], b"");
+        let keys = self.expected["keys"].as_array().expect("a list");
+        for key in keys {
+            let path = key["path"].as_str().expect("a path");
+            let response = get(path);
+            let version: u64 = response.header("kvorum-version").expect(path).parse().expect("a number");
+            assert_eq!(BASE64_STANDARD.encode(&response.body), key["value"], "{path}");
+            assert_eq!(version - version_offset, key["version"], "{path}");
+            assert_eq!(get(&format!("{path}/ttl")).json()["expires_at"], key["expires_at"], "{path}");
+        }
+        assert_eq!(get("/v1/kv?limit=1000").json()["items"].as_array().map(Vec::len), Some(keys.len()));
+        assert_eq!(get("/v1/cluster").json()["level"], Level::FLOOR.0);
+    }
+}
+
+/// Writes and removes a hash whose key no level below 9 can store.
+fn write_long_key(link: &mut Link, tag: &str) {
+    let key = format!("{tag:k<5000}");
+    link.check(&[(&format!("HSET {key} f v"), "1"), (&format!("DEL {key}"), "1")]);
 }
 
 fn newest_first<T, const N: usize>(archives: [T; N]) -> impl Iterator<Item = T> {
@@ -127,33 +148,63 @@ fn start_shard(data: &Path, peer: &str) -> Node {
     Node::start_with(data, &[RESP[0], ("peer.listen", peer), ("cluster.seeds", peer)])
 }
 
-fn raise_level(data: &Path) {
-    let raised = program(&["cluster", "level", "raise", "--data-dir"]).arg(data).output();
-    assert!(raised.as_ref().is_ok_and(|output| output.status.success()), "{raised:?}");
-}
-
-/// Goal: a directory opens at its own feature level, and loses nothing when the level is raised.
+/// Goal: a directory opens whole and serves at the floor without a command. Only its first start warns that older versions
+/// can no longer open it.
 #[test]
 fn data_directories_of_every_level_open_and_upgrade() {
-    // Only the latest level may be unreleased.
-    assert!((1..Level::LATEST.0).all(|level| ARCHIVES.iter().any(|archive| archive.1 == level)));
+    assert!((1..=Level::FLOOR.0).all(|level| ARCHIVES.iter().any(|archive| archive.1 == level)));
     for (archive, level) in series(ARCHIVES) {
         let fixture = Fixture::unpack(archive);
         for name in ["killed", "stopped"] {
             let data = fixture.directory.path().join(name);
-            let mut node = Node::start_with(&data, &RESP);
-            let mut connection = fixture.check(&mut node, 0);
-            assert_eq!(connection.send("GET", "/v1/cluster", &[], b"").json()["level"], level, "{name}");
-            raise_level(&data);
-            assert_eq!(connection.send("POST", "/v1/admin/compact", &JSON, b"").status, 200);
-            node.kill();
-
-            let mut node = Node::start_with(&data, &RESP);
-            let mut connection = fixture.check(&mut node, 0);
-            assert_eq!(connection.send("GET", "/v1/cluster", &[], b"").json()["level"], Level::LATEST.0);
-            assert_eq!(connection.send("PUT", "/v1/kv/new", &[], b"v").status, 201);
+            let cluster = read_json(&data.join("node.json"))["cluster"].take();
+            for raises in [level < Level::FLOOR.0, false] {
+                let mut node = Node::start_with(&data, &RESP);
+                let mut connection = fixture.check(&mut node, 0);
+                assert_eq!(connection.send("GET", "/v1/cluster", &[], b"").json()["cluster"], cluster);
+                assert_eq!(connection.send("POST", "/v1/admin/compact", &JSON, b"").status, 200);
+                node.signal(Signal::KILL);
+                let log = node.ended().said;
+                assert_eq!(log.contains(NO_WAY_BACK), raises, "{archive}/{name}: {log}");
+            }
         }
     }
+}
+
+/// Goal: the raise needs no free space, so the keys of a full disk can still be read.
+#[test]
+fn an_old_directory_serves_reads_on_a_full_disk() {
+    for archive in series(["level-2", "level-7-0.4.0"]) {
+        let fixture = Fixture::unpack(archive);
+        let Some(disk) = Tmpfs::mount(&fixture.directory.path().join("disk"), 32 << 20) else { return };
+        let copied = Command::new("cp")
+            .arg("-a")
+            .arg(fixture.directory.path().join("killed"))
+            .arg(disk.path())
+            .status();
+        assert!(copied.expect("cp runs").success());
+        disk.fill();
+        let node = Node::start(&disk.path().join("killed"));
+        let mut connection = node.connect();
+        if let Some(user) = fixture.expected["users"].get(0) {
+            connection.log_in(text(&user["token"]));
+        }
+        fixture.check_keys(&mut connection, 0);
+    }
+}
+
+/// Goal: a store from before accounts gets its admin at its first start.
+#[test]
+fn the_admin_password_takes_effect_with_the_raise() {
+    let fixture = Fixture::unpack("level-2");
+    let file = fixture.directory.path().join("password");
+    std::fs::write(&file, "correct horse").expect("a file");
+    let settings = [("auth.enabled", "true"), ("auth.admin_password_file", file.to_str().expect("text"))];
+    let node = Node::start_with(&fixture.directory.path().join("killed"), &settings);
+    await_ready(&node);
+    node.get("/v1/kv").problem(401, "unauthenticated");
+    let login = json!({ "name": "admin", "password": "correct horse" });
+    assert_eq!(post(&node, "/v1/auth/login", &login).status, 200);
 }
 
 #[test]
@@ -175,7 +226,7 @@ fn backups_of_every_level_restore() {
     }
 }
 
-/// Goal: two shards open with their hash slots and keys. After the level is raised, they can still move keys.
+/// Goal: two shards open with their hash slots and keys. Each raises its level, and they can still move keys.
 #[test]
 fn shards_of_a_release_open_and_upgrade() {
     for archive in newest_first(SHARDED_ARCHIVES) {
@@ -188,7 +239,6 @@ fn shards_of_a_release_open_and_upgrade() {
             let mut nodes = [0, 1].map(start);
             check_shards(&mut nodes, &expected);
             for node in nodes {
-                raise_level(node.directory());
                 assert_eq!(node.send("POST", "/v1/admin/compact", &JSON, b"").status, 200);
                 node.kill();
             }
@@ -216,36 +266,64 @@ fn check_shards(nodes: &mut [Node; 2], expected: &Value) {
                 json!([all["shards"][0][field], all["shards"][1][field]])
             });
         }
-        check_replies(&mut Link::to_node(node), expected);
+        check_shard_keys(node, expected);
     }
 }
 
-/// Goal: any quorum of three directories serves all data at each member. Member 2 lacks the later writes, and only
-/// member 0 has a snapshot.
+/// Checks the recorded keys at a node of two even shards, and that both serve at the floor.
+fn check_shard_keys(node: &mut Node, expected: &Value) {
+    let mut link = Link::to_node(node);
+    [LOW, HIGH].into_iter().for_each(|tag| write_long_key(&mut link, tag));
+    check_replies(&mut link, expected);
+    assert_eq!(cluster(node)["level"], Level::FLOOR.0);
+}
+
+/// Goal: any quorum of three directories serves all data at the floor, and the third member follows by the log or by a
+/// snapshot. Member 2 lacks the later writes, and only member 0 has a snapshot.
 #[test]
 fn three_members_of_every_level_open_and_so_do_two() {
     for level in series(1..=9) {
-        for members in [&[0, 1, 2][..], &[0, 2], &[1, 2]] {
+        for (late, compacts) in [(None, false), (Some(0), false), (Some(1), true), (Some(2), true)] {
             let (fixture, folder) = Fixture::cluster("members-fad60e6c", &format!("level-{level}"));
             let (peers, _locks) = reserve_peers::<3>(&fixture.expected);
             let seeds = peers.join(",");
             let start = |n: usize| {
                 let settings = [RESP[0], ("peer.listen", peers[n]), ("cluster.seeds", &seeds)];
-                Node::start_with(&folder.join(n.to_string()), &settings)
+                let more = [("cluster.state_hash_every", "1"), ("wal.keep_bytes", "0")];
+                Node::start_with(&folder.join(n.to_string()), &[&settings[..], &more].concat())
+            };
+            let check = |node: &mut Node| {
+                await_ready(node);
+                fixture.check(node, 0)
             };
             let mut nodes: Vec<Node> = std::thread::scope(|scope| {
-                let starting = Vec::from_iter(members.iter().map(|&n| scope.spawn(move || start(n))));
+                let first = (0..3).filter(|n| Some(*n) != late);
+                let starting = Vec::from_iter(first.map(|n| scope.spawn(move || start(n))));
                 starting.into_iter().map(|node| node.join().expect("it starts")).collect()
             });
-            nodes.iter().for_each(await_ready);
-            let mut connections = Vec::from_iter(nodes.iter_mut().map(|node| fixture.check(node, 0)));
-            for (connection, n) in connections.iter_mut().zip(members) {
-                assert_eq!(connection.send("PUT", &format!("/v1/kv/new:{n}"), &[], b"v").status, 201);
-                let view = connection.send("GET", "/v1/cluster", &[], b"").json();
-                assert_eq!(view["cluster"], fixture.expected["cluster"]);
-                assert_eq!(view["level"], level);
+            let mut connections = Vec::from_iter(nodes.iter_mut().map(check));
+            for connection in connections.iter_mut().filter(|_| compacts) {
+                assert_eq!(connection.send("POST", "/v1/admin/compact", &JSON, b"").status, 200);
             }
+            let mut late = late.map(start);
+            connections.extend(late.as_mut().map(check));
+            check_one_state(&mut connections, &fixture.expected["cluster"]);
         }
+    }
+}
+
+/// Waits until the members of this cluster have hashed the same entry, and compares the hashes.
+fn check_one_state(members: &mut [Connection], cluster: &Value) {
+    let views = eventually("all have hashed the same entry", || {
+        let views = Vec::from_iter(
+            members.iter_mut().map(|member| member.send("GET", "/v1/cluster", &[], b"").json()),
+        );
+        let last = &views[0]["applied_index"];
+        views.iter().all(|view| view["state_hash"]["index"] == *last).then_some(views)
+    });
+    for view in &views {
+        assert_eq!((&view["cluster"], &view["state_hash"]), (cluster, &views[0]["state_hash"]));
+        assert_eq!(view["state_hash_mismatches"], 0);
     }
 }
 
@@ -262,7 +340,7 @@ fn half_done_moves_finish() {
             let shards = &at_rest(&nodes[0])["shards"];
             shards[1]["keys"].as_u64() > Some(0) && shards[0]["keys"] == shards[1]["keys"]
         });
-        nodes.iter_mut().for_each(|node| check_replies(&mut Link::to_node(node), &fixture.expected));
+        nodes.iter_mut().for_each(|node| check_shard_keys(node, &fixture.expected));
     }
 }
 

@@ -3,5 +3,6 @@
 mod committers;
 mod crash;
 mod gate;
+mod raise;
 mod trouble;
 mod write_outcomes;

@@ -8,11 +8,14 @@ use rand::{RngExt, SeedableRng};
 use serde_json::Value;
 
 use super::contents::{contents, fill, node};
+use super::undo::beside;
 use crate::cli::terminal::on_terminal;
 use crate::cli::workspace::Workspace;
 use crate::harness::cluster::{leader_of, settled};
+use crate::harness::fixture::Fixture;
 use crate::harness::link::Link;
 use crate::harness::require::require;
+use crate::harness::series::series;
 use crate::harness::{Node, PROGRAM, clean, eventually, shards};
 
 fn backup(workspace: &Workspace, options: &str) -> Value {
@@ -42,6 +45,29 @@ fn a_flush_is_undone() {
     assert_eq!(link.call("GET text"), "newer");
     workspace.run(&format!("{import} --overwrite"), 0);
     assert!(contents(&mut link) == before);
+}
+
+/// Goal: `backup --at` and `undo` reach a time before the raise of an old directory.
+#[test]
+fn the_time_before_the_raise_stays_within_reach() {
+    for level in series([1, 4]) {
+        let (_fixture, folder) = Fixture::cluster("rules-fad60e6c", &format!("late-key-limit-{level}"));
+        let mut node = Node::start_with(&folder.join("0"), &[("resp.listen", "127.0.0.1:0")]);
+        let (mut link, workspace) = (Link::to_node(&mut node), beside(&node));
+        workspace.run("cluster settings --max-keys 0 --data-dir data", 0);
+        link.check(&[("FLUSHALL", "OK")]);
+        let rebuild = |options: &str| -> Value {
+            backup(&workspace, options);
+            serde_json::from_str(&workspace.run("snapshot verify past.snap --json", 0)).unwrap()
+        };
+        // The old log has written the first keys by this entry, and has evicted them later.
+        let at = rebuild(" --before-index 10")["at"].as_i64().unwrap();
+        let time = chrono::DateTime::from_timestamp_millis(at).unwrap().to_rfc3339();
+        let old = rebuild(&format!(" --at {time}"));
+        assert!(old["at"] == at && old["level"] == level, "{old}");
+        workspace.run(&format!("undo --at {time} --yes"), 0);
+        link.check(&[("MGET key:0 key:1 key:23", "[0 1+ nil]")]);
+    }
 }
 
 /// Goal: the store rebuilt at an index has the state hash that it had there, beside the node and after its end.
