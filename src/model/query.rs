@@ -18,7 +18,7 @@ pub enum Query {
     Scan {
         /// The start: 0, or the cursor of the page before.
         cursor: u64,
-        /// Most items in the page, at most [`MAX_SCAN_ITEMS`](super::limits::MAX_SCAN_ITEMS).
+        /// Most items in the page, at most `MAX_SCAN_ITEMS`.
         limit: usize,
         /// Only keys that begin with this; empty for all.
         prefix: Bytes,

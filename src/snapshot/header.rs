@@ -65,7 +65,7 @@ pub struct Meta {
     pub cluster: u128,
     /// The last entry whose effect is in the store.
     pub last_log: LogId,
-    /// The membership in force at that entry, as raft encodes it. At most [`Meta::MAX_MEMBERSHIP_BYTES`]
+    /// The membership in force at that entry, as raft encodes it. At most `Meta::MAX_MEMBERSHIP_BYTES`
     /// long.
     pub membership: Bytes,
     /// The entry that set this membership, if one did.

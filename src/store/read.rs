@@ -36,7 +36,7 @@ impl KeyScan {
 impl Store {
     /// Answers a query. A key whose deadline is at or before `now` is absent; callers pass [`Store::now`], or
     /// their estimate of cluster time where a read may be stale. Get and describe are O(1), a scan visits at
-    /// most [`MAX_SCAN_SLOTS`] slots.
+    /// most `MAX_SCAN_SLOTS` slots.
     pub fn read(&self, now: Timestamp, query: &Query) -> Answer {
         match query {
             Query::Get(key) => {

@@ -45,7 +45,7 @@ pub struct Vote {
 pub struct Entry {
     /// Its position.
     pub id: LogId,
-    /// Its content: at most [`Entry::PAYLOAD_BYTES_MAX`] bytes.
+    /// Its content: at most `Entry::PAYLOAD_BYTES_MAX` bytes.
     pub payload: Bytes,
 }
 

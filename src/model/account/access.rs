@@ -65,7 +65,7 @@ pub enum Access {
 /// Access to the keys that begin with a prefix. `Debug` prints the length only: keys never reach logs.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Grant {
-    /// The prefix of the keys. At most [`MAX_PREFIX_BYTES`] long.
+    /// The prefix of the keys. At most `MAX_PREFIX_BYTES` long.
     pub prefix: Bytes,
     /// The access to these keys.
     pub access: Access,

@@ -70,7 +70,7 @@ pub struct NewCredential {
     pub kind: CredentialKind,
     /// The hash of its secret.
     pub secret: SecretHash,
-    /// Its label: at most [`MAX_LABEL_BYTES`](crate::model::limits::MAX_LABEL_BYTES).
+    /// Its label: at most `MAX_LABEL_BYTES`.
     pub label: Box<str>,
     /// Upper limit of its permissions.
     pub permissions: Permissions,

@@ -20,7 +20,7 @@ pub enum Principal {
     Password {
         /// The user.
         user: UserId,
-        /// The password's epoch: [`User::epoch`](super::User::epoch).
+        /// The password's epoch: `User::epoch`.
         epoch: u64,
     },
 }

@@ -58,7 +58,7 @@ impl fmt::Display for UserName {
 pub struct PasswordHash(Box<str>);
 
 impl PasswordHash {
-    /// `None` if it is longer than [`MAX_PASSWORD_HASH_BYTES`].
+    /// `None` if it is longer than `MAX_PASSWORD_HASH_BYTES`.
     pub fn new(text: impl Into<Box<str>>) -> Option<PasswordHash> {
         let text = text.into();
         (text.len() <= MAX_PASSWORD_HASH_BYTES).then_some(PasswordHash(text))

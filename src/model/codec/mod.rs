@@ -47,7 +47,7 @@
 //!
 //! Invariants: equal values have equal encodings (integers in their shortest form). Decoding never allocates more than
 //! the input justifies. Keys and values share the input's memory. A decoded entry encodes back to the same bytes, but for
-//! its tags. An unknown format byte or code is [`DecodeError::Unknown`]: the node is too old for its log and must stop, never
+//! its tags. An unknown format byte or code is `DecodeError::Unknown`: the node is too old for its log and must stop, never
 //! skip.
 
 mod accounts;

@@ -1,4 +1,4 @@
-//! Metrics: the table of their names, and the [`Sheet`] that collects the figures of a node for a scrape.
+//! Metrics: the table of their names, and the `Sheet` that collects the figures of a node for a scrape.
 //!
 //! ```text
 //! counters and histograms of every floor --(at each scrape)--> Sheet --> text for Prometheus
