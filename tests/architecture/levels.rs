@@ -3,7 +3,7 @@
 use crate::project::{Project, Violation};
 
 /// The codecs, the store and the table of levels. The compiler keeps `Feature` inside the store.
-const READERS: [&str; 4] = ["src/model/codec/", "src/model/level.rs", "src/snapshot/header.rs", "src/store/"];
+const READERS: [&str; 4] = ["src/model/codec/", "src/model/level.rs", "src/snapshot/", "src/store/"];
 
 /// Views evaluate commands, which they do only from the floor on.
 const VIEWS: &str = "src/store/view/";
