@@ -83,7 +83,7 @@ fn a_new_leader_raises_the_level_of_the_last_release() {
 }
 
 /// Goal: two members that do not support the floor keep their level and their clients. The new node is unready, names
-/// one of them, and can be rolled back.
+/// their leader, and can be rolled back.
 #[test]
 #[ignore = "needs the last release in KVORUM_RELEASED_BIN: `.ci/run full` runs it"]
 fn an_older_member_stops_the_upgrade_and_loses_nothing() {
@@ -92,13 +92,13 @@ fn an_older_member_stops_the_upgrade_and_loses_nothing() {
     let load = Load::paced(&[&nodes[1], &nodes[2]]);
     assert_eq!(nodes.remove(0).terminate().status, Some(0));
     let new = places.start(0);
-    let older = Vec::from_iter(nodes.iter().map(|node| format!("member {} ", id(node))));
     // The second leader is elected while the new node runs.
     for leader in [0, 1] {
         transfer(&nodes, leader);
-        eventually("the probe names a member", || {
+        let member = format!("member {}", id(&nodes[leader]));
+        eventually("the probe names the leader", || {
             let problem = new.get("/readyz").problem(503, "unavailable");
-            older.iter().any(|member| problem["detail"].to_string().contains(member)).then_some(())
+            problem["detail"].to_string().contains(&member).then_some(())
         });
         load.goes_on(20);
         serves(&nodes, "held");
@@ -115,8 +115,8 @@ fn an_older_member_stops_the_upgrade_and_loses_nothing() {
     one_history(&nodes);
 }
 
-/// Goal: a quorum of this version raises the level without an older member. That member then ends by itself, and follows
-/// once it is upgraded.
+/// Goal: a quorum of this version raises the level without an older member. That member rejects the leader, keeps its
+/// data, and follows once it is upgraded.
 #[test]
 #[ignore = "needs the last release in KVORUM_RELEASED_BIN: `.ci/run full` runs it"]
 fn a_quorum_raises_the_level_without_an_older_member() {
@@ -126,8 +126,12 @@ fn a_quorum_raises_the_level_without_an_older_member() {
     nodes.iter().for_each(await_ready);
     let held = [("cluster.max_level", "8")];
     let older = places.try_begin_as(Command::new(released()), places.path(2), places.peers[2], &held);
-    let ended = older.join().expect("no panic").map_or_else(|ended| ended, Node::ended);
-    assert_eq!(ended.status, Some(77), "{}", ended.said);
+    let mut older = older.join().expect("no panic").expect("it starts");
+    older.wait_for("this node has no contact with a leader: writes and linearizable reads wait");
+    assert_eq!(older.get("/readyz").status, 503);
+    assert_eq!(cluster(&older)["level"], 8);
+    assert_eq!(older.get("/v1/kv/old-0?consistency=stale").status, 200);
+    older.kill();
     nodes.push(places.start(2));
     await_ready(&nodes[2]);
     assert_eq!(nodes[2].get("/v1/kv/old-2").status, 200);

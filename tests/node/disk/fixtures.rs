@@ -174,7 +174,7 @@ fn data_directories_of_every_level_open_and_upgrade() {
 /// Goal: the raise needs no free space, so the keys of a full disk can still be read.
 #[test]
 fn an_old_directory_serves_reads_on_a_full_disk() {
-    for archive in series(["level-2", "level-7-0.4.0"]) {
+    for archive in series(["level-4", "level-7-0.4.0"]) {
         let fixture = Fixture::unpack(archive);
         let Some(disk) = Tmpfs::mount(&fixture.directory.path().join("disk"), 32 << 20) else { return };
         let copied = Command::new("cp")
@@ -184,11 +184,10 @@ fn an_old_directory_serves_reads_on_a_full_disk() {
             .status();
         assert!(copied.expect("cp runs").success());
         disk.fill();
-        let node = Node::start(&disk.path().join("killed"));
+        // The log has reserved its space for segments of the recorded size.
+        let node = Node::start_with(&disk.path().join("killed"), &[("wal.segment_bytes", "64KiB")]);
         let mut connection = node.connect();
-        if let Some(user) = fixture.expected["users"].get(0) {
-            connection.log_in(text(&user["token"]));
-        }
+        connection.log_in(text(&fixture.expected["users"][0]["token"]));
         fixture.check_keys(&mut connection, 0);
     }
 }

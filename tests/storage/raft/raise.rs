@@ -1,5 +1,6 @@
 //! The first start on a directory of an old level, which raises it to the floor.
 
+use std::path::Path;
 use std::sync::Arc;
 
 use kvorum::clock::SystemClock;
@@ -62,15 +63,21 @@ fn a_power_cut_during_the_raise_loses_nothing() {
     }
 }
 
-/// Goal: the raise needs no free space.
+/// Goal: the raise needs no free space, because it may use the reserve of the log.
 #[test]
 fn an_old_directory_serves_reads_on_a_full_disk() {
     let fixture = Fixture::unpack("level-3");
     for committer in Committer::BOTH {
         for name in ["killed", "stopped"] {
             let disk = disk_with_copy(&fixture.directory.path().join(name));
+            // The mark of a node that was killed in this boot. Any start needs space for it otherwise.
+            let mark = br#"{"format": 1, "boot_id": "", "durability": "always"}"#;
+            disk.put(Path::new("/data/running.json"), mark);
             disk.set_capacity(Some(1));
-            runtime().block_on(check(&fixture, options(committer, &disk), &format!("{committer:?}, {name}")));
+            let mut options = options(committer, &disk);
+            // The reserve is a quarter of this, so it covers all the room in the last recorded segment.
+            options.wal.segment_bytes = 256 << 10;
+            runtime().block_on(check(&fixture, options, &format!("{committer:?}, {name}")));
         }
     }
 }
