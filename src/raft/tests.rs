@@ -109,7 +109,7 @@ async fn the_room_for_an_append_is_held_until_it_is_on_disk() {
     disk.slow_down(Duration::from_secs(1));
     let place = InFlight::new(Arc::default()).enter(ParcelKind::Tick).expect("nothing is under way");
     let batch = Batch { held: Vec::new(), callers: Vec::new(), place, span: None };
-    let payload = EntryPayload::Normal(Proposal::waited_for("an entry".into(), batch, grant));
+    let payload = EntryPayload::Normal(Proposal::waited_for("an entry".into(), batch, Some(grant)));
     let log_id = from_wal(wal::LogId { term: 1, leader: 0, index: 1 });
     let (told, mut on_disk) = TypeConfig::oneshot();
     log.append([Entry { log_id, payload }], IOFlushed::signal(told)).await.expect("it is taken");

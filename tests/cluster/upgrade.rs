@@ -115,6 +115,34 @@ fn an_older_member_stops_the_upgrade_and_loses_nothing() {
     one_history(&nodes);
 }
 
+/// Goal: while a member is down, the new node names it, serves reads and applies no write. It needs no help afterwards.
+#[test]
+#[ignore = "needs the last release in KVORUM_RELEASED_BIN: `.ci/run full` runs it"]
+fn the_raise_waits_for_a_member_that_is_down() {
+    let places = hashing_places();
+    let mut nodes = start_released(&places, 4);
+    transfer(&nodes, 0);
+    serves(&nodes, "old");
+    let down = format!("member {} ", id(&nodes[2]));
+    nodes.drain(1..).for_each(Node::kill);
+    nodes.push(places.start(1));
+    eventually("the probe names the member", || {
+        nodes[1].get("/readyz").problem(503, "unavailable")["detail"]
+            .to_string()
+            .contains(&down)
+            .then_some(())
+    });
+    assert_eq!(nodes[1].get("/v1/kv/old-2").status, 200);
+    assert_eq!(nodes[1].put("/v1/kv/early", b"v").status, 503);
+    let starting = places.try_begin_as(Command::new(released()), places.path(2), places.peers[2], &[]);
+    nodes.push(starting.join().expect("no panic").expect("it starts"));
+    nodes.iter().for_each(await_ready);
+    assert_eq!(cluster(&nodes[1])["level"], Level::FLOOR.0);
+    assert_eq!(nodes[0].get("/v1/kv/early").status, 404);
+    serves(&nodes, "new");
+    one_history(&nodes);
+}
+
 /// Goal: a quorum of this version raises the level without an older member. That member rejects the leader, keeps its
 /// data, and follows once it is upgraded.
 #[test]

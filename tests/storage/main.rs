@@ -3,9 +3,8 @@
 #![cfg(test)]
 #![allow(clippy::disallowed_methods, reason = "tests read golden files and real clocks")]
 
-#[allow(dead_code, reason = "each test binary uses a part of the harness")]
-#[path = "../harness/fixture.rs"]
-mod fixture;
+#[path = "../harness/mod.rs"]
+mod harness;
 
 mod backup;
 mod entries;

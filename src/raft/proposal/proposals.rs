@@ -127,10 +127,10 @@ impl Proposal {
         Proposal(Arc::new(Inner { bytes, batch: Mutex::new(None), grant: Mutex::new(None), trace: None }))
     }
 
-    pub(crate) fn waited_for(bytes: Bytes, batch: Batch, grant: Grant) -> Proposal {
+    pub(crate) fn waited_for(bytes: Bytes, batch: Batch, grant: Option<Grant>) -> Proposal {
         let trace = batch.span.as_ref().map(Span::context);
         let batch = Mutex::new(Some(batch));
-        let grant = Mutex::new(Some(grant));
+        let grant = Mutex::new(grant);
         Proposal(Arc::new(Inner { bytes, batch, grant, trace }))
     }
 

@@ -76,12 +76,14 @@ impl Proposer<'_> {
                 batch.fail(WriteError::OutOfDisk);
                 continue;
             }
-            let urgency = match kind {
-                WriteKind::Raise => Urgency::Needed,
-                WriteKind::Other if disks.room().is_none() => Urgency::Ordinary,
-                _ => Urgency::Removal,
+            let is_removal = kind == WriteKind::Empty || disks.room().is_some();
+            let urgency = if is_removal { Urgency::Removal } else { Urgency::Ordinary };
+            let grant = match kind {
+                // As the first entry of a leader, it takes its few bytes from the reserve without asking.
+                WriteKind::Raise => Ok(None),
+                _ => self.batcher.disks.room(bytes.len(), urgency).await.map(Some),
             };
-            let grant = match self.batcher.disks.room(bytes.len(), urgency).await {
+            let grant = match grant {
                 Ok(grant) => grant,
                 Err(error) => {
                     batch.fail(error);

@@ -184,8 +184,7 @@ fn an_old_directory_serves_reads_on_a_full_disk() {
             .status();
         assert!(copied.expect("cp runs").success());
         disk.fill();
-        // The log has reserved its space for segments of the recorded size.
-        let node = Node::start_with(&disk.path().join("killed"), &[("wal.segment_bytes", "64KiB")]);
+        let node = Node::start(&disk.path().join("killed"));
         let mut connection = node.connect();
         connection.log_in(text(&fixture.expected["users"][0]["token"]));
         fixture.check_keys(&mut connection, 0);

@@ -11,7 +11,7 @@ use kvorum::wal;
 
 use super::committers::Committer;
 use crate::backup::support::{eventually, runtime};
-use crate::fixture::{Fixture, disk_with_copy};
+use crate::harness::fixture::{Fixture, disk_with_copy};
 
 fn options(committer: Committer, disk: &Faulty) -> Options {
     committer.set(Options {
@@ -75,8 +75,8 @@ fn an_old_directory_serves_reads_on_a_full_disk() {
             disk.put(Path::new("/data/running.json"), mark);
             disk.set_capacity(Some(1));
             let mut options = options(committer, &disk);
-            // The reserve is a quarter of this, so it covers all the room in the last recorded segment.
-            options.wal.segment_bytes = 256 << 10;
+            // The share of votes in such a reserve exceeds the room in the last recorded segment.
+            options.wal.segment_bytes = 1 << 20;
             runtime().block_on(check(&fixture, options, &format!("{committer:?}, {name}")));
         }
     }
