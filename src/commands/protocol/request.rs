@@ -76,7 +76,6 @@ impl Requests {
 
 impl<'a> Request<'a> {
     /// The number of words; at least one.
-    #[expect(clippy::len_without_is_empty, reason = "a request is never empty")]
     pub fn len(&self) -> usize {
         self.spans.len()
     }

@@ -93,13 +93,13 @@ impl ClusterSettings {
     /// Stores those settings of this node's configuration that differ from the cluster's.
     pub(crate) async fn configure(&self, wanted: &[Assignment]) -> Result<(), Error> {
         self.access.settle(&Principal::Node, Consistency::Linearizable).await?;
-        let differs = |(setting, value): &Assignment| match (setting.storage, value) {
+        let differs = |(setting, value): &&Assignment| match (setting.storage, value) {
             (Storage::Parameter(parameter), SettingValue::Unset) => self.parameter(parameter).is_some(),
             // A change of `redeliver-pops` may be about to clear them.
             (_, SettingValue::Prefixes(prefixes)) if !prefixes.is_empty() => true,
             _ => self.value(setting) != *value,
         };
-        self.change(&Principal::Node.into(), wanted.iter().cloned().filter(differs).collect()).await
+        self.change(&Principal::Node.into(), wanted.iter().filter(differs).cloned().collect()).await
     }
 
     /// Records that this node's configuration names `policy`, if that is the stored one. The policy then holds at a first
