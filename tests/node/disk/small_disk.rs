@@ -120,6 +120,7 @@ fn offline_commands_fit_the_disk_of_the_guide() {
     assert_eq!(keys(&["backup", text(&file)], &source), KEYS);
     node.kill();
     assert_eq!(keys(&["restore", text(&file)], &data), KEYS);
+    assert_has_short_segments(&data);
 
     disk.fill();
     let failed = run(&["recover", "--yes"], &data);
@@ -128,5 +129,13 @@ fn offline_commands_fit_the_disk_of_the_guide() {
     assert_serves(&data, 1 << 20);
 
     assert_eq!(keys(&["recover", "--yes"], &data), KEYS);
+    assert_has_short_segments(&data);
     assert_serves(&data, 1 << 20);
+}
+
+/// A longer segment may still fit, but would leave the node no space for its next snapshot.
+fn assert_has_short_segments(data: &Path) {
+    let files = std::fs::read_dir(data.join("wal")).expect("a log");
+    let longest = files.map(|file| file.and_then(|file| file.metadata()).expect("a segment").len()).max();
+    assert!(longest.is_some_and(|bytes| bytes <= 4 << 20), "{longest:?}");
 }
