@@ -252,7 +252,12 @@ fn a_slow_member_catches_up_with_one_snapshot() {
             eventually("a snapshot", || (index("snapshot_index") >= applied).then_some(()));
         }
     };
-    take_snapshots(3);
+    // The log stays for a few seconds after the member's last progress, and it would then need no snapshot.
+    let lacked = index("applied_index") + 1;
+    eventually("the log no longer has what the member lacks", || {
+        take_snapshots(1);
+        (index("purged_index") > lacked).then_some(())
+    });
     disks[slow].take(Duration::from_millis(500));
     let starting = places.try_begin_with(slow, &shim::variables(Some(&disks[slow]), &[]));
     let unfinished = places.path(slow).join("snapshots/unfinished-0.tmp");
