@@ -25,6 +25,7 @@ pub(super) const PATIENT: &[(&str, &str)] = &[
     ("resp.listen", "127.0.0.1:0"),
     ("http.request_timeout_ms", "60000"),
     ("resp.quorum_timeout_ms", "50000"),
+    ("scripts.max_time_ms", "50000"),
 ];
 
 pub(super) fn start() -> (TempDir, Node, Link) {
