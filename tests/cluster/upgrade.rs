@@ -5,7 +5,7 @@ use std::net::TcpStream;
 use std::process::Command;
 
 use kvorum::model::Level;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::followed::{Followers, setting};
 use super::load::{Load, nothing_is_lost};
@@ -312,6 +312,7 @@ fn two_shards_of_the_last_release_upgrade_one_after_the_other() {
 }
 
 /// Goal: at any level, a move outlasts the upgrade of both its shards and the rollback of one, and loses no key.
+/// One that 0.6 gives up can be started again.
 #[test]
 #[ignore = "needs the last release in KVORUM_RELEASED_BIN: `.ci/run full` runs it"]
 fn a_move_outlasts_an_upgrade_and_a_rollback() {
@@ -321,9 +322,17 @@ fn a_move_outlasts_an_upgrade_and_a_rollback() {
         rig::fill(&mut Link::to_node(&mut shards.nodes[0][0]), KEYS, 1_000);
         rig::add(&shards.nodes[0][0], &shards.places[1]);
         rig::rebalance_slowly(&shards.nodes[0][0]);
+        // A source on 0.6 gives the move up if it begins an attempt after the target has raised its level.
+        let is_given_up = |all: &Value| {
+            level < 9 && first == 1 && all["failure"] == "shards 0 and 1 have different feature levels"
+        };
         shards.roll(first, PROGRAM);
-        assert_ne!(rig::shards(&shards.nodes[0][0])["moves"], json!([]), "level {level}");
+        let all = rig::shards(&shards.nodes[0][0]);
+        assert!(all["moves"] != json!([]) || is_given_up(&all), "level {level}: {all}");
         shards.roll(1 - first, PROGRAM);
+        if is_given_up(&rig::shards(&shards.nodes[0][0])) {
+            rig::rebalance_slowly(&shards.nodes[0][0]);
+        }
         shards.roll(first, &released());
         let all = rig::at_rest(&shards.nodes[0][0]);
         assert!(all["failure"].is_null() && rig::column(&all, "keys")[1] > 1_000, "level {level}: {all}");
