@@ -127,6 +127,8 @@ fn an_outage_by_a_full_disk_names_that_disk() {
 
     disk.clear();
     left.iter().for_each(await_ready);
+    // Readiness promises only reads. The leader learns of the free space with a later heartbeat.
+    eventually("writes resume", || (left[0].put("/v1/kv/resumed", b"v").status == 201).then_some(()));
     serves(&left, "after");
 }
 
