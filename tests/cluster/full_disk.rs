@@ -247,7 +247,7 @@ fn a_flush_frees_three_full_disks() {
     all_take_a_write(&nodes[follower], &nodes);
     // One member may have had space all along, and then keeps its undo.
     eventually("the log says that undo has given way", || {
-        nodes.iter().any(|node| node.said().contains("it can no longer undo that")).then_some(())
+        nodes.iter_mut().any(|node| node.said().contains("it can no longer undo that")).then_some(())
     });
     nodes.into_iter().for_each(Node::kill);
     let mut nodes = places.start_all();
