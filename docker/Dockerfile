@@ -9,7 +9,7 @@
 
 # The default lets a builder without BuildKit reach docker/build/check, which tells the user what to install.
 # hadolint ignore=DL3029
-FROM --platform=${BUILDPLATFORM:-linux} rust:1.95-slim-bookworm AS build
+FROM --platform=${BUILDPLATFORM:-linux} rust:1.100-slim-bookworm AS build
 WORKDIR /src
 # The compiler runs on this machine and is never emulated. If the image is for another processor, it gets what it needs for
 # that. BuildKit sets both arguments.

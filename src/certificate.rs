@@ -2,9 +2,11 @@
 
 use std::error::Error;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 use std::{fmt, io};
 
+use rustls::crypto::CryptoProvider;
 use rustls::pki_types::pem::{self, PemObject};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime};
 use rustls::{AlertDescription, CertificateError, ClientConfig, ConfigBuilder, RootCertStore, WantsVerifier};
@@ -16,8 +18,14 @@ use crate::disk::Disk;
 use crate::model::Timestamp;
 use crate::text;
 
+/// The cryptography of every TLS connection.
+#[expect(deprecated, reason = "ring lacks post-quantum key exchange, but its successor is a large C library")]
+pub(crate) fn provider() -> Arc<CryptoProvider> {
+    Arc::new(rustls::crypto::ring::default_provider())
+}
+
 pub(crate) fn client_builder() -> Result<ConfigBuilder<ClientConfig, WantsVerifier>, String> {
-    let builder = ClientConfig::builder_with_provider(rustls::crypto::ring::default_provider().into());
+    let builder = ClientConfig::builder_with_provider(provider());
     builder.with_safe_default_protocol_versions().map_err(|error| error.to_string())
 }
 
@@ -127,11 +135,16 @@ impl Certificate {
     /// The bytes are no certificate.
     pub(crate) fn parse(certificate: &CertificateDer<'_>) -> Result<Certificate, String> {
         let parsed = x509_cert::Certificate::from_der(certificate).map_err(unreadable)?;
-        let body = &parsed.tbs_certificate;
-        let hosts = body.get::<SubjectAltName>().ok().flatten().map(|(_, names)| names.0).unwrap_or_default();
+        let body = parsed.tbs_certificate();
+        let hosts = body
+            .get_extension::<SubjectAltName>()
+            .ok()
+            .flatten()
+            .map(|(_, names)| names.0)
+            .unwrap_or_default();
         let hosts: Vec<String> = hosts.iter().filter_map(host).collect();
-        let names = if hosts.is_empty() { body.subject.to_string() } else { hosts.join(", ") };
-        let (from, until) = (body.validity.not_before, body.validity.not_after);
+        let names = if hosts.is_empty() { body.subject().to_string() } else { hosts.join(", ") };
+        let (from, until) = (body.validity().not_before, body.validity().not_after);
         Ok(Certificate {
             names,
             from: moment(from.to_unix_duration()),

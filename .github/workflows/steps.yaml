@@ -28,7 +28,7 @@ jobs:
           apt-get update -qq
           apt-get install -qq --no-install-recommends bzip2 ca-certificates curl docker.io gcc git libc6-dev make python3
           curl --fail --silent --show-error --location https://sh.rustup.rs |
-            sh -s -- -y --profile minimal --component clippy,rustfmt --default-toolchain 1.95
+            sh -s -- -y --profile minimal --component clippy,rustfmt --default-toolchain 1.100
           curl --fail --silent --show-error --location https://micro.mamba.pm/api/micromamba/linux-64/2.9.0 |
             tar -xj -C /usr/local bin/micromamba
         shell: bash

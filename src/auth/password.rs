@@ -84,7 +84,7 @@ impl Password {
 
     /// The hexadecimal SHA-256.
     pub(crate) fn digest(&self) -> String {
-        format!("{:x}", Sha256::digest(self.as_bytes()))
+        hex::encode(Sha256::digest(self.as_bytes()))
     }
 
     /// The bytes, to recognise it by a keyed hash.

@@ -8,7 +8,7 @@ use rustls::{ClientConfig, RootCertStore};
 use ureq::tls::{Certificate, ClientCert, PrivateKey, RootCerts, TlsConfig};
 
 use super::pinned::Pinned;
-use crate::certificate::Pem;
+use crate::certificate::{self, Pem};
 use crate::disk::Real;
 
 /// The PEM files of a client. They are read at each use, so a long run picks up renewed certificates.
@@ -51,7 +51,7 @@ impl TlsFiles {
         Ok(TlsConfig::builder()
             .root_certs(RootCerts::new_with_certs(&certificates(&authorities)))
             .client_cert(own)
-            .unversioned_rustls_crypto_provider(Arc::new(rustls::crypto::ring::default_provider()))
+            .unversioned_rustls_crypto_provider(certificate::provider())
             .build())
     }
 
@@ -61,7 +61,7 @@ impl TlsFiles {
         let mut roots = RootCertStore::empty();
         // The system may have certificates that this library does not take.
         roots.add_parsable_certificates(authorities.iter().cloned());
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let provider = certificate::provider();
         let pinned = self.ca.as_ref().and_then(|_| Pinned::new(authorities, roots.clone(), &provider));
         let builder = ClientConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()

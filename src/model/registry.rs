@@ -256,7 +256,7 @@ impl fmt::Debug for RegistryChange {
 
 /// The name of a script: its SHA-1 in 40 lower-case digits.
 pub(crate) fn sha1_hex(source: &[u8]) -> String {
-    format!("{:x}", Sha1::digest(source))
+    hex::encode(Sha1::digest(source))
 }
 
 #[cfg(test)]

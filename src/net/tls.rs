@@ -14,7 +14,7 @@ use rustls::server::WebPkiClientVerifier;
 use tokio::time::{MissedTickBehavior, interval};
 
 use crate::boxed::spawn_blocking;
-use crate::certificate::{Certificate, Pem, date};
+use crate::certificate::{self, Certificate, Pem, date};
 use crate::clock::Clock;
 use crate::disk::Disk;
 use crate::model::Timestamp;
@@ -159,7 +159,7 @@ impl Loaded {
         let [cert, key, authorities @ ..] = pems.as_slice() else { return Err("no files".to_owned()) };
         let chain = cert.certificates()?;
         let certificate = Certificate::of_chain(&chain).map_err(|error| cert.error(error))?;
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let provider = certificate::provider();
         let builder = ServerConfig::builder_with_provider(Arc::clone(&provider))
             .with_safe_default_protocol_versions()
             .map_err(|error| error.to_string())?;

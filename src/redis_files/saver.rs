@@ -346,7 +346,7 @@ impl Saver {
         }
         status.warning = warning;
         status.version = version;
-        status.written = Some(written).filter(|_| !is_marked);
+        status.written = (!is_marked).then_some(written);
         status.marking =
             Marking::Due(Instant::now() + if job.is_requested { COPY_TIME } else { Duration::ZERO });
         status.saved_at = SystemClock.wall();

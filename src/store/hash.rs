@@ -153,8 +153,8 @@ pub(super) fn account_hash(record: &[u8]) -> u64 {
 /// Hash of some numbers, at most 20.
 pub(super) fn words<const N: usize>(words: [u64; N]) -> u64 {
     let mut bytes = [0; 160];
-    for (chunk, word) in bytes.chunks_exact_mut(8).zip(words) {
-        chunk.copy_from_slice(&word.to_le_bytes());
+    for (chunk, word) in bytes.as_chunks_mut().0.iter_mut().zip(words) {
+        *chunk = word.to_le_bytes();
     }
     xxh3_64(&bytes[..8 * N])
 }

@@ -121,6 +121,7 @@ pub(crate) const HOMES: &[Home] = &[
     },
     Home { name: "hashbrown", places: &["store/view/key_map.rs"] },
     Home { name: "hdrhistogram", places: &["bench/"] },
+    Home { name: "hex", places: ANYWHERE },
     Home {
         name: "http_body_util",
         places: &["bucket/", "grpc/", "http/", "http_client.rs", "kubernetes/", "telemetry/"],

@@ -10,14 +10,12 @@ use std::sync::{Arc, LazyLock};
 
 use kvorum::disk::Real;
 use kvorum::kubernetes::{ApiServer, Config, Pod};
-use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer};
-use rustls::{ServerConfig, ServerConnection, StreamOwned};
+use rustls::{ServerConnection, StreamOwned};
 use tokio::runtime::Runtime;
 
 use crate::followed::{Followers, await_unapplied, fill};
 use crate::harness::PATIENCE;
-use crate::harness::authority::Authority;
+use crate::harness::authority::{Authority, server_config};
 use crate::harness::cluster::{Cluster, await_ready, keys};
 use crate::harness::wait_for_value;
 
@@ -42,15 +40,7 @@ fn server(directory: &Path, answers: &'static [(&str, &str)]) -> (u16, Receiver<
     {
         std::fs::write(directory.join(name), text).expect("it can be written");
     }
-    let chain = CertificateDer::pem_file_iter(&cert)
-        .expect("a file")
-        .collect::<Result<_, _>>()
-        .expect("certificates");
-    let key = PrivateKeyDer::from_pem_file(&key).expect("a key");
-    let config = ServerConfig::builder_with_provider(rustls::crypto::ring::default_provider().into())
-        .with_safe_default_protocol_versions()
-        .and_then(|builder| builder.with_no_client_auth().with_single_cert(chain, key));
-    let config = Arc::new(config.expect("a certificate and its key"));
+    let config = server_config(&cert, &key);
     let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
     let port = listener.local_addr().expect("an address").port();
     let (asked, requests) = channel();

@@ -12,7 +12,6 @@ const FINISH: &str = "
     redis.call('SET', KEYS[2], ARGV[2])
     return redis.call('DEL', KEYS[1])";
 
-#[expect(clippy::print_stdout, reason = "the example reports its result")]
 fn main() -> RedisResult<()> {
     let url = std::env::args().nth(1).unwrap_or_else(|| "redis://127.0.0.1:6379".to_owned());
     println!("{}", write_report(&url)?);

@@ -2,8 +2,12 @@
 
 use std::fs;
 use std::path::Path;
+use std::sync::Arc;
 
 use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair};
+use rustls::ServerConfig;
+use rustls::pki_types::pem::PemObject;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 
 /// An authority that issues certificates.
 pub(crate) struct Authority {
@@ -31,4 +35,14 @@ impl Authority {
         fs::write(cert, signed.pem()).expect("it can be written");
         fs::write(key, pair.serialize_pem()).expect("it can be written");
     }
+}
+
+/// TLS for a server of the test's own.
+#[expect(deprecated, reason = "the tests share the node's cryptography, which is ring")]
+pub(crate) fn server_config(certificate: &Path, key: &Path) -> Arc<ServerConfig> {
+    let chain = CertificateDer::pem_file_iter(certificate).expect("a file");
+    let chain = chain.collect::<Result<_, _>>().expect("certificates");
+    let key = PrivateKeyDer::from_pem_file(key).expect("a key");
+    let config = ServerConfig::builder().with_no_client_auth().with_single_cert(chain, key);
+    Arc::new(config.expect("a certificate and its key"))
 }

@@ -65,7 +65,7 @@ impl YieldPolicy for Processor {
             tokio::time::sleep(self.random.lock().micros(0, most_us)).boxed()
         };
         let spared =
-            || self.spared.fetch_update(Ordering::SeqCst, Ordering::SeqCst, |left| left.checked_sub(1));
+            || self.spared.try_update(Ordering::SeqCst, Ordering::SeqCst, |left| left.checked_sub(1));
         (most_us > 0 && spared().is_err()).then(rest)
     }
 }

@@ -12,7 +12,7 @@ fn files_of_released_formats_are_unchanged() {
     assert!(!checksums.is_empty());
     for line in checksums.lines() {
         let (expected, file) = line.split_once("  ").expect("a line of sha256sum");
-        let actual = format!("{:x}", Sha256::digest(std::fs::read(root.join(file)).expect(file)));
+        let actual = hex::encode(Sha256::digest(std::fs::read(root.join(file)).expect(file)));
         assert_eq!(actual, expected, "{file} is released: a new encoding needs a new feature level and file");
     }
 }

@@ -62,8 +62,7 @@ fn secret(file: &Path, exchange: bool) -> Result<Exit, Failure> {
 fn random() -> String {
     let mut bytes = [0; SECRET_BYTES];
     getrandom::fill(&mut bytes).expect("the system has randomness");
-    let digits: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
-    digits + "\n"
+    hex::encode(bytes) + "\n"
 }
 
 fn wait(time: Duration) {

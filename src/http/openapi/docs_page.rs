@@ -43,7 +43,7 @@ impl Page {
             file("start.js", SCRIPT, format!("const spec = {};\n{}", document(), include_str!("start.js"))),
         ];
         let hash = files.iter().fold(Sha256::new(), |hash, file| hash.chain_update(&file.content));
-        let folder = format!("{:.16x}", hash.finalize());
+        let folder = hex::encode(&hash.finalize()[..8]);
         Page { html: include_str!("page.html").replace("{folder}", &folder).into(), folder, files }
     }
 

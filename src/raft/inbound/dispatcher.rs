@@ -390,11 +390,8 @@ impl MemberHandles {
     }
 
     fn take_notes(&self, notes: &message::Notes) {
-        let touches = notes.touches.chunks_exact(2).filter_map(|pair| match pair {
-            [slot, version] => {
-                Some(Touch { slot: Slot(u32::try_from(*slot).ok()?), version: Version(*version) })
-            }
-            _ => None,
+        let touches = notes.touches.as_chunks().0.iter().filter_map(|&[slot, version]| {
+            Some(Touch { slot: Slot(u32::try_from(slot).ok()?), version: Version(version) })
         });
         self.touches.add(touches);
         if notes.tick {

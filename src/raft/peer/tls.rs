@@ -28,7 +28,7 @@ use tokio_rustls::{TlsAcceptor, TlsConnector};
 
 use super::transport::{Connection, Incoming, Transport, accept};
 use super::unproven::{MAX_UNPROVEN, UnprovenLimit};
-use crate::certificate::{Certificate, Handshake, Pem, date, wrong_with};
+use crate::certificate::{self, Certificate, Handshake, Pem, date, wrong_with};
 use crate::clock::Clock;
 use crate::disk::Disk;
 use crate::model::Timestamp;
@@ -172,7 +172,7 @@ impl Loaded {
         let (chain, key, roots) = (cert.certificates()?, key.key()?, ca.roots()?);
         let own = Certificate::of_chain(&chain).map_err(|error| cert.error(error))?;
         let roots = Arc::new(roots);
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let provider = certificate::provider();
         let versions: &[&rustls::SupportedProtocolVersion] = &[&rustls::version::TLS13];
         let verifier =
             WebPkiClientVerifier::builder_with_provider(Arc::clone(&roots), Arc::clone(&provider)).build();

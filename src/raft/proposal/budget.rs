@@ -145,7 +145,7 @@ impl BudgetShare {
         let Some(BacklogEntry { backlog, ahead, since, .. }) = &self.large else { return };
         let took = u64::try_from(since.elapsed().as_micros()).unwrap_or(u64::MAX);
         let pace = took.saturating_mul(MIB) / ahead;
-        let _ = backlog.pace.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |before| {
+        let _ = backlog.pace.try_update(Ordering::Relaxed, Ordering::Relaxed, |before| {
             Some((before.saturating_mul(3).saturating_add(pace)) / 4)
         });
     }

@@ -116,7 +116,7 @@ async fn authenticate(session: &mut Session, user: Option<&[u8]>, password: &[u8
         return Err(Failure::WRONG_PASSWORD);
     };
     // Clients with only a token send the default user's name with it.
-    let named = Some(name).filter(|_| !(is_default && is_token));
+    let named = if is_default && is_token { None } else { Some(name) };
     let origin = session.origin();
     let principal = {
         let check = pin!(kv.accounts.authenticate(&origin, named, password.into()));

@@ -255,8 +255,8 @@ impl<'a> Blocked<'a> {
 
     /// Runs the command once, or once for each key if they belong to several shards.
     async fn try_keys(&mut self, session: &mut Session) -> Result<Replies, Error> {
-        let turn =
-            Some(self.waiter.begin_attempt()).filter(|_| self.call.spec.writes() && !self.is_last_attempt());
+        let turn = self.waiter.begin_attempt();
+        let turn = (self.call.spec.writes() && !self.is_last_attempt()).then_some(turn);
         let (Call { spec, request }, mut has_yielded) = (self.call, false);
         let parts = self.kv.blocked.divide_pop(&self.call);
         let mut calls = Vec::new();

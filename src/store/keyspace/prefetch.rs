@@ -55,10 +55,10 @@ impl Keyspace {
     fn warm_neighbours(&self, addresses: &[Address; WINDOW]) {
         self.warm_cells(addresses);
         let (mut links, mut places) = ([Address::NONE; 2 * WINDOW], [None; WINDOW]);
-        for ((links, place), address) in links.chunks_exact_mut(2).zip(&mut places).zip(addresses) {
+        for ((links, place), address) in links.as_chunks_mut().0.iter_mut().zip(&mut places).zip(addresses) {
             if let Some(address) = address.some() {
                 let record = self.records.at(address);
-                links.copy_from_slice(&[record.previous(), record.next()]);
+                *links = [record.previous(), record.next()];
                 if record.has_deadline() {
                     *place = self.deadlines.glance(record.slot());
                 }

@@ -5,12 +5,10 @@ use std::net::TcpListener;
 use std::path::Path;
 use std::sync::Arc;
 
-use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer};
-use rustls::{ServerConfig, ServerConnection, StreamOwned};
+use rustls::{ServerConnection, StreamOwned};
 
 use super::rig::{Bucket, KEY, SECRET, fails, printed};
-use crate::harness::authority::Authority;
+use crate::harness::authority::{Authority, server_config};
 
 /// Starts a token service that exchanges the token `good` for the keys. Its errors repeat the request, as those of S3 do.
 fn token_service(directory: &Path) -> String {
@@ -18,10 +16,7 @@ fn token_service(directory: &Path) -> String {
     let [ca, certificate, key] = ["ca", "certificate", "key"].map(|name| directory.join(name));
     authority.give(&certificate, &key);
     std::fs::write(ca, authority.pem).unwrap();
-    let chain = vec![CertificateDer::from_pem_file(certificate).unwrap()];
-    let tls = ServerConfig::builder_with_provider(rustls::crypto::ring::default_provider().into());
-    let tls = tls.with_safe_default_protocol_versions().unwrap().with_no_client_auth();
-    let tls = Arc::new(tls.with_single_cert(chain, PrivateKeyDer::from_pem_file(key).unwrap()).unwrap());
+    let tls = server_config(&certificate, &key);
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("https://{}", listener.local_addr().unwrap());
     std::thread::spawn(move || {

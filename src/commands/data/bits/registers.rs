@@ -85,8 +85,8 @@ impl<'a> Sketch<'a> {
     pub(super) fn merge_into(self, registers: &mut Registers) -> Result<(), Failure> {
         if self.is_dense() {
             // Three bytes hold four registers.
-            for (registers, [low, middle, high]) in registers.chunks_exact_mut(4).zip(self.body.as_chunks().0)
-            {
+            let fours = registers.as_chunks_mut::<4>().0;
+            for (registers, [low, middle, high]) in fours.iter_mut().zip(self.body.as_chunks().0) {
                 let bits = u32::from_le_bytes([*low, *middle, *high, 0]);
                 for (n, register) in registers.iter_mut().enumerate() {
                     *register = (*register).max((bits >> (n * REGISTER_BITS)) as u8 & REGISTER_MASK as u8);

@@ -69,7 +69,7 @@ impl Prefix {
 
     pub(super) fn note(&self, standing: Standing, owner: &Owner) {
         self.change_status(|status| {
-            let own = Some(owner).filter(|_| standing == Standing::Owner);
+            let own = (standing == Standing::Owner).then_some(owner);
             status.current_at = own.and_then(|own| Some(Timestamp(own.saved.as_ref()?.current_at_ms)));
             status.error = own.and_then(|own| own.error.clone());
             status.standing = standing;
