@@ -315,6 +315,13 @@ async fn turn_away<S: Stream>(mut stream: S) -> io::Result<()> {
     stream.shutdown().await
 }
 
+/// The size of a request's target and headers, without the separators between them.
+fn head_bytes(request: &hyper::Request<Incoming>) -> usize {
+    let target = request.uri().path_and_query().map_or(0, |target| target.as_str().len());
+    let headers = request.headers().iter().map(|(name, value)| name.as_str().len() + value.len());
+    target + headers.sum::<usize>()
+}
+
 async fn answer<E>(
     request: hyper::Request<Incoming>,
     busy: Busy,
@@ -329,6 +336,12 @@ where
     let is_http2 = request.version() == Version::HTTP_2;
     if is_http2 && watch.is_after_stall(Instant::now()) {
         Box::pin(sleep(RESET_DELAY)).await;
+    }
+    // hyper checks only an incomplete head, and one read can take it beyond the size of its buffer.
+    if !is_http2 && head_bytes(&request) > MAX_HEAD_BYTES {
+        let mut response: hyper::Response<Content> = Refusal::HeadTooLarge.response(false).into();
+        response.headers_mut().insert(header::CONNECTION, HeaderValue::from_static("close"));
+        return Ok(response.map(|content| Outgoing::new(content, busy, None, is_http2)));
     }
     let mut request = poem::Request::from((request, local, remote, scheme));
     if has_body {

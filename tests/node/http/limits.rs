@@ -116,6 +116,19 @@ fn malformed_heads_are_problems() {
     }
 }
 
+/// Goal: the limit of a head is 64 KiB, also if the whole head arrives in one read.
+#[test]
+fn the_limit_of_a_head_is_exact() {
+    let (_directory, node) = node(&[]);
+    for (bytes, status) in [(65_000, "404"), (66_000, "431"), (100_000, "431")] {
+        let header = "y".repeat(bytes);
+        let head =
+            format!("GET /v1/kv/k HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nX: {header}\r\n\r\n");
+        let said = until_end(node.address(), head.as_bytes());
+        assert!(said.starts_with(&format!("HTTP/1.1 {status} ")), "{bytes}: {said}");
+    }
+}
+
 /// Goal: a request names its host and the framing of its body once. Otherwise the node does not read the
 /// remaining bytes as a request of its own (RFC 9112, 3.2, 6.1 and 6.3).
 #[test]
