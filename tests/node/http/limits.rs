@@ -118,7 +118,7 @@ fn malformed_heads_are_problems() {
 
 /// Goal: the limit of a head is 64 KiB, also if the whole head arrives in one read.
 #[test]
-fn the_limit_of_a_head_is_exact() {
+fn a_whole_head_has_the_same_limit() {
     let (_directory, node) = node(&[]);
     for (bytes, status) in [(65_000, "404"), (66_000, "431"), (100_000, "431")] {
         let header = "y".repeat(bytes);
