@@ -264,13 +264,11 @@ fn a_flush_passes_an_entry_that_no_quorum_can_store() {
     // They still have the space for their next segments, so they report nothing before the entry arrives.
     disks.iter().for_each(|disk| disk.fill_leaving(1 << 20));
     assert_ne!(nodes[2].put("/v1/kv/large", &value(1, 900_000)).status, 201);
+    let mut link = Link::to_node(&mut nodes[2]);
     eventually("a new leader has replaced the entry", || {
         (index(&nodes[0], "applied_index") > end).then_some(())
     });
-    // The leader may change again, and a node that is without one for a second closes its connections.
-    let mut call = |line| Link::to_node(&mut nodes[2]).try_call(line);
-    eventually("reads go on", || call("KEYS *").filter(|keys| keys == "[k]"));
-    eventually("the flush commits", || call("FLUSHALL").filter(|reply| reply == "OK"));
-    let size: u64 = eventually("the node answers", || call("DBSIZE")?.parse().ok());
-    assert_eq!(size, 0);
+    eventually("reads go on", || (link.call("KEYS *") == "[k]").then_some(()));
+    eventually("the flush commits", || (link.call("FLUSHALL") == "OK").then_some(()));
+    link.check(&[("DBSIZE", "0")]);
 }

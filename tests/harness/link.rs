@@ -80,14 +80,6 @@ impl Link {
         self.reply()
     }
 
-    /// Sends a command and reads its reply, unless the connection fails.
-    pub(crate) fn try_ask(&mut self, words: &[&str]) -> Option<Reply> {
-        let mut bytes = Vec::new();
-        encode(words, &mut bytes);
-        self.writer.write_all(&bytes).ok()?;
-        Reply::read(&mut self.reader, &mut Vec::new()).ok()
-    }
-
     /// Sends commands in one piece, each a line of words, and reads their replies.
     pub(crate) fn pipeline(&mut self, lines: &[&str]) -> Vec<String> {
         let words = |line: &&str| line.split(' ').map(|word| word.as_bytes().to_vec()).collect();

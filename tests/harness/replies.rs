@@ -43,11 +43,6 @@ impl Link {
         self.text()
     }
 
-    /// Returns `None` if the server closes the connection instead of answering.
-    pub(crate) fn try_call(&mut self, line: &str) -> Option<String> {
-        self.try_ask(&line.split(' ').collect::<Vec<_>>()).map(|reply| flatten(&reply))
-    }
-
     /// Sends a script. `rest` has the number of keys, the keys and the arguments.
     pub(crate) fn begin_script(&mut self, script: &str, rest: &str) {
         self.send(&[["EVAL", script].into_iter().chain(rest.split(' ')).map(Vec::from).collect()]);

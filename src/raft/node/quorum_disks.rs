@@ -34,7 +34,7 @@ impl Group {
         loop {
             ticks.tick().await;
             let disks = VoterDisks::of(&self.hard_state, &self.leader.roster);
-            let Some(disks) = disks.filter(|_| elected_term(&self.raft, self.leader.node).is_some()) else {
+            let Some((disks, term)) = disks.zip(elected_term(&self.raft, self.leader.node)) else {
                 was_full = false;
                 stuck_at = Instant::now() + STUCK_TIME;
                 continue;
@@ -60,21 +60,22 @@ impl Group {
             if std::mem::replace(&mut last_commit, commit) != commit || commit >= last_index {
                 stuck_at = Instant::now() + STUCK_TIME;
             } else if is_full && disks.can_elect() && Instant::now() >= stuck_at {
-                self.step_aside(last_index - commit).await;
+                self.step_aside(term, last_index - commit).await;
                 stuck_at = Instant::now() + STEP_ASIDE_INTERVAL;
             }
         }
     }
 
-    /// Pauses the heartbeats until another member leads, or has had the time for that.
-    async fn step_aside(&self, entries: u64) {
+    /// Pauses the heartbeats until `term` has ended, or the others have had the time for an election. A full successor
+    /// can hand leadership back between two checks, and the heartbeats of that new term must go out.
+    async fn step_aside(&self, term: u64, entries: u64) {
         tracing::warn!(
             entries,
             "no quorum has disk space for the last entries: this leader lets the others elect one"
         );
         self.steps_aside.store(true, Ordering::Relaxed);
         let end = Instant::now() + ELECTION_LEASES * self.barrier.lease;
-        while elected_term(&self.raft, self.leader.node).is_some() && Instant::now() < end {
+        while elected_term(&self.raft, self.leader.node) == Some(term) && Instant::now() < end {
             sleep(CHECK_INTERVAL).await;
         }
         self.steps_aside.store(false, Ordering::Relaxed);
