@@ -35,7 +35,7 @@ COPY . .
 RUN sh docker/build/check /proc/meminfo
 # What was compiled before is kept outside of the image's layers. Cargo goes by the time of a file, and that of another
 # checkout may be older than what is kept: so the sources count as changed, and only the dependencies are taken from there.
-# Each job adds to the compiler's memory. A Docker VM may have many cores and only 4 GiB, which is enough for two jobs.
+# Each job adds to the compiler's memory. A Docker VM may have many cores and only enough memory for two jobs.
 RUN --mount=type=cache,id=kvorum-registry,target=/usr/local/cargo/registry \
     --mount=type=cache,id=kvorum-target,target=/src/target,sharing=locked \
     mkdir /out && bash docker/build/notices >/out/NOTICES.txt \

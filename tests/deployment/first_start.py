@@ -19,7 +19,7 @@ def check_memory():
     """Goal: VMs of 2 and 3 GiB get advice. One of 4 GiB passes, also if it reserves memory for a crash kernel."""
     for memory_mib in (1950, 3072):
         done = check_machine(memory_mib)
-        assert done.returncode == 1 and f"{memory_mib} MiB" in done.stderr and "--memory 4" in done.stderr, done
+        assert done.returncode == 1 and f"{memory_mib} MiB" in done.stderr and "--memory 5" in done.stderr, done
     for sizes in ((3900, 0), (3400, 0), (1950, 4096), (4 << 20, 0)):
         done = check_machine(*sizes)
         assert (done.returncode, done.stderr) == (0, ""), done
