@@ -4,4 +4,3 @@ mod committer;
 mod sole;
 
 pub(crate) use committer::Committer;
-pub(crate) use sole::Sole;

@@ -40,7 +40,7 @@ pub(crate) struct Sole {
     unapplied: Mutex<VecDeque<Unapplied>>,
     reports: Arc<Reports>,
     has_failed: AtomicBool,
-    /// The last entry of the newest snapshot that was announced.
+    /// The last entry of the newest snapshot that was adopted.
     snapshot_index: AtomicU64,
 }
 
@@ -75,7 +75,7 @@ struct Unapplied {
 
 impl Sole {
     /// Lets the log write small entries on the proposer's thread.
-    pub(crate) fn new(log_store: LogStore, machine: StateMachine) -> Sole {
+    pub(super) fn new(log_store: LogStore, machine: StateMachine) -> Sole {
         let log = log_store.log().clone();
         log.write_inline();
         Sole {
@@ -91,7 +91,7 @@ impl Sole {
     }
 
     /// Applies the entries that the log's thread has written, until `stopped` returns.
-    pub(crate) async fn run(&self, stopped: impl Future<Output = ()>) {
+    pub(super) async fn run(&self, stopped: impl Future<Output = ()>) {
         let mut stopped = pin!(stopped);
         loop {
             tokio::select! {
@@ -166,17 +166,17 @@ impl Sole {
         self.replica.state_machine_gone.cancel();
     }
 
-    pub(crate) fn snapshot_index(&self) -> u64 {
+    pub(super) fn snapshot_index(&self) -> u64 {
         self.snapshot_index.load(SeqCst)
     }
 
     /// Notes a snapshot that ends at `index`. Returns whether it is new.
-    pub(crate) fn announce_snapshot(&self, index: u64) -> bool {
+    pub(super) fn adopt_snapshot(&self, index: u64) -> bool {
         self.snapshot_index.fetch_max(index, SeqCst) < index
     }
 
     /// Starts to purge the log up to `index`, but not beyond the snapshot.
-    pub(crate) fn purge(&self, index: u64) {
+    pub(super) fn purge(&self, index: u64) {
         if let Some(id) = self.log.log_id(index.min(self.snapshot_index())) {
             self.log_store.purge_upto(id);
         }

@@ -3,8 +3,6 @@
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use openraft::RaftMetrics;
-use openraft::async_runtime::WatchReceiver;
 use tokio::time::{Instant, timeout_at};
 
 use super::group::Group;
@@ -12,12 +10,11 @@ use crate::clock::Stopwatch;
 use crate::raft::AdminError;
 use crate::raft::apply::{Snapshot, SnapshotPermit};
 use crate::raft::status::{Compaction, Taken};
-use crate::raft::types::TypeConfig;
 
 /// A node with a bounded log reports one snapshot in this time.
 const LOG_INTERVAL: Duration = Duration::from_secs(60);
 
-/// How long compaction waits for openraft and the log on disk to finish their part.
+/// How long compaction waits for the log on disk to finish a purge.
 const FOLLOW_UP: Duration = Duration::from_secs(60);
 
 /// The log no longer stays for a member that catches up once it has not responded for this long. It is silent while
@@ -100,7 +97,7 @@ impl Group {
         self.take_snapshot(self.snapshots.take_in_need(&self.replica)).await
     }
 
-    /// Awaits a snapshot that counts for the policy, and lets openraft adopt it. Returns its last index.
+    /// Awaits a snapshot that counts for the policy, and lets the committer adopt it. Returns its last index.
     async fn take_snapshot(
         &self,
         taking: impl Future<Output = Result<Snapshot, impl Into<AdminError>>>,
@@ -137,30 +134,14 @@ impl Group {
     /// Waits until the committer knows the newest snapshot, which ends at `index`. It purges no further than that. Returns
     /// whether the snapshot was new to it.
     pub(super) async fn announce_snapshot(&self, index: u64) -> Result<bool, AdminError> {
-        if let Some(sole) = &self.sole {
-            return Ok(sole.announce_snapshot(index));
+        tokio::select! {
+            biased;
+            is_new = self.committer.adopt_snapshot(index) => is_new,
+            () = self.host.tasks.stopped() => Err(AdminError::Unavailable),
         }
-        let is_known =
-            |metrics: &RaftMetrics<TypeConfig>| metrics.snapshot.as_ref().is_some_and(|id| id.index >= index);
-        if is_known(&self.raft.metrics().borrow_watched()) {
-            return Ok(false);
-        }
-        self.raft.trigger().snapshot().await.map_err(|_| AdminError::Unavailable)?;
-        let wait = self.raft.wait(Some(FOLLOW_UP));
-        let adopted = wait.metrics(
-            |metrics| metrics.running_state.is_err() || is_known(metrics),
-            "the snapshot is adopted",
-        );
-        let adopted = tokio::select! {
-            adopted = adopted => adopted,
-            () = self.host.tasks.stopped() => return Err(AdminError::Unavailable),
-        };
-        let metrics = adopted.map_err(|error| AdminError::Failed(error.to_string()))?;
-        metrics.running_state.map_err(|_| AdminError::Unavailable)?;
-        Ok(true)
     }
 
-    /// Lets openraft adopt the newest snapshot.
+    /// Lets the committer adopt the newest snapshot.
     pub(super) async fn adopt(&self, snapshot: &Snapshot, stopwatch: Stopwatch) -> Result<(), AdminError> {
         let index = snapshot.meta.last_log_id.map_or(0, |id| id.index);
         if !self.announce_snapshot(index).await? {
@@ -192,12 +173,8 @@ impl Group {
         if self.purged.borrow().is_some_and(|purged| upto <= purged) {
             return Ok(());
         }
-        if let Some(sole) = &self.sole {
-            sole.purge(upto);
-            return Ok(());
-        }
         self.leader.roster.announce_purge(upto);
-        self.raft.trigger().purge_log(upto).await.map_err(|_| AdminError::Unavailable)
+        self.committer.purge(upto).await
     }
 
     pub(super) async fn purged_to(&self, index: u64) -> Result<(), AdminError> {

@@ -13,7 +13,7 @@ use crate::boxed::boxed;
 use crate::directory::FIRST_NODE;
 use crate::member::Member;
 use crate::raft::apply::{Raft, Replica, Retention, Snapshots, StateMachine};
-use crate::raft::commit::Sole;
+use crate::raft::commit::Committer;
 use crate::raft::datadir::{Recovery, TimeNote, noted, noted_offset};
 use crate::raft::log::{GroupLog, HardState, LogStore};
 use crate::raft::outbound::{NetworkFactory, Roster};
@@ -133,10 +133,12 @@ impl Core {
         TimeNote::new(host.directory.clone(), host.identity.cluster, time, replica)
     }
 
-    /// Commits in place of openraft, for [`Peers::None`].
-    pub(super) fn sole(&self, options: &Options) -> Sole {
+    pub(super) fn committer(&self, options: &Options, peers: Peers) -> Committer {
+        if peers != Peers::None {
+            return Committer::Raft(self.raft.clone());
+        }
         let policy = Arc::clone(&options.yield_policy);
-        Sole::new(
+        Committer::sole(
             self.log_store.clone(),
             StateMachine::new(Arc::clone(&self.replica), self.snapshots.clone(), policy),
         )

@@ -30,7 +30,7 @@ use crate::model::Level;
 use crate::raft::Options;
 use crate::raft::apply::{LruSample, MemoryLimit, Raft, Replica, Snapshots};
 use crate::raft::cluster::{Members, MembersConfig};
-use crate::raft::commit::Sole;
+use crate::raft::commit::Committer;
 use crate::raft::datadir::TimeNote;
 use crate::raft::inbound::MemberHandles;
 use crate::raft::log::{GroupLog, HardState};
@@ -48,8 +48,7 @@ const MAX_STORE_LAG: Duration = Duration::from_secs(10);
 pub(super) struct Group {
     pub(super) host: Arc<Host>,
     pub(super) raft: Raft,
-    /// Commits in place of `raft`, on a node without peers.
-    pub(super) sole: Option<Arc<Sole>>,
+    pub(super) committer: Committer,
     /// The group's records in the log of the process.
     pub(super) log: GroupLog,
     /// Index up to which the log is purged durably; `None` once the log has failed.
@@ -104,7 +103,7 @@ impl Group {
         let memory = MemoryLimit::new(Arc::clone(&core.replica), sizing);
         let batcher = Arc::new(Batcher::new(Arc::clone(&touches), host.wal.clone(), memory));
         let leadership = Leadership::new(&core, host, Arc::clone(&batcher), options, first_level);
-        let sole = (peers == Peers::None).then(|| Arc::new(core.sole(options)));
+        let committer = core.committer(options, peers);
         let time_note = core.time_note(host);
         let Core { raft, roles, log, purged, hard_state, replica, snapshots, time, roster, .. } = core;
         let node = host.identity.node;
@@ -132,7 +131,7 @@ impl Group {
         Group {
             host: Arc::clone(host),
             raft,
-            sole,
+            committer,
             read_lease: ReadLease::new(Arc::clone(&barrier), log.clone(), Arc::clone(&options.clock)),
             log,
             purged,

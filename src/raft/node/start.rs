@@ -17,7 +17,6 @@ use super::peer_setup::PeerSetup;
 use super::removal_watch;
 use crate::boxed::{boxed, spawn_blocking};
 use crate::raft::apply::Raft;
-use crate::raft::commit::Committer;
 use crate::raft::datadir::Recovery;
 use crate::raft::log::GroupLog;
 use crate::raft::{Failure, OpenError, Options, WriteError};
@@ -73,13 +72,13 @@ impl Group {
         self.spawn("raft-batcher", |group| async move {
             let time = Arc::clone(&group.time);
             let replica = Arc::clone(&group.replica);
-            let committer = group.sole.clone().map_or(Committer::Raft(group.raft.clone()), Committer::Sole);
             // This task ends with the core. The health task reports the reason.
-            group.batcher.run(committer, time, replica).await;
+            group.batcher.run(group.committer.clone(), time, replica).await;
         });
-        if let Some(sole) = self.sole.clone() {
-            self.spawn("raft-sole", |group| async move { sole.run(group.host.tasks.stopped()).await });
-        }
+        self.spawn(
+            "raft-committer",
+            |group| async move { group.committer.run(group.host.tasks.stopped()).await },
+        );
         self.spawn("raft-lead", |group| async move { group.until_stopped(group.leadership.run()).await });
         self.spawn("raft-floor", |group| async move { group.until_stopped(group.reach_floor()).await });
         self.spawn("raft-forwarder", |group| async move { group.until_stopped(group.forwarder.run()).await });

@@ -8,7 +8,6 @@ use openraft::async_runtime::WatchReceiver;
 use super::handle::Node;
 use crate::model::{Answer, ClockOffset, Key, Level, NodeId, Principal, Query};
 use crate::raft::cluster::matched;
-use crate::raft::commit::Sole;
 use crate::raft::read::Contact;
 use crate::raft::status::{Figures, LeaderFigures, Status, StoreStatus};
 use crate::raft::types::LogId;
@@ -40,7 +39,7 @@ impl Node {
             last_log_index: state.last.map_or(0, |id| id.index),
             commit_index: index(metrics.local_committed).max(applied_index),
             applied_index,
-            snapshot_index: self.group.sole.as_deref().map_or(index(metrics.snapshot), Sole::snapshot_index),
+            snapshot_index: self.group.committer.snapshot_index(),
             purged_index: state.purged.map_or(0, |id| id.index),
             level: self.group.replica.store.read().level(),
             max_level: self.group.leader.roster.max_level(),
