@@ -66,8 +66,8 @@ impl Contact {
 
     /// Whether this node leads with a quorum, or has heard a leader within this time. An election does not end that.
     pub(crate) fn has_heard(&self, within: Duration) -> bool {
-        self.tracker.has_heard(within)
-            || self.tracker.is_between_leaders() && self.heard.lock().is_some_and(|at| at.elapsed() < within)
+        let has_heard_earlier = || self.heard.lock().is_some_and(|at| at.elapsed() < within);
+        self.tracker.has_heard(within).unwrap_or_else(has_heard_earlier)
     }
 
     /// Whether this node has lost its majority as the leader, or has had no leader for at least this long and for longer

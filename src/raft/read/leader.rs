@@ -91,9 +91,7 @@ impl LeaderTracker {
     /// The leader, if it gives signs of life: to this node if another one leads, and to a quorum in any case.
     pub(crate) fn live_leader(&self) -> Option<u64> {
         if let Some(term) = self.batcher.term() {
-            let is_followed = self.is_followed(term);
-            self.roster.set_quorum_lost(!is_followed);
-            return is_followed.then_some(self.node);
+            return self.check_quorum(term).then_some(self.node);
         }
         let leader = self.raft.server_metrics().borrow_watched().current_leader?;
         (leader != self.node && self.is_heard(leader) && self.can_leader_serve()).then_some(leader)
@@ -108,20 +106,24 @@ impl LeaderTracker {
         !self.roster.quorum_lost() && !self.is_blocked()
     }
 
-    /// Whether this node leads with a quorum, or has heard its leader within this time.
-    pub(super) fn has_heard(&self, within: Duration) -> bool {
-        if self.batcher.term().is_some() {
-            return self.live_leader().is_some();
+    /// Whether this node leads with a quorum, or has heard its leader within this time. `None` while an election is in
+    /// progress, or this node has won it and has not begun its term.
+    ///
+    /// The role can change at any moment, so this reads it once.
+    pub(super) fn has_heard(&self, within: Duration) -> Option<bool> {
+        if let Some(term) = self.batcher.term() {
+            return Some(self.check_quorum(term));
         }
         let leader = self.raft.server_metrics().borrow_watched().current_leader;
-        let heard = leader.and_then(|leader| self.roster.last_heard(leader));
-        heard.is_some_and(|heard| heard.elapsed() < within) && !self.roster.quorum_lost()
+        let heard = self.roster.last_heard(leader.filter(|leader| *leader != self.node)?);
+        Some(heard.is_some_and(|heard| heard.elapsed() < within) && !self.roster.quorum_lost())
     }
 
-    /// Whether an election is under way, or this node has won it and has not begun its term.
-    pub(super) fn is_between_leaders(&self) -> bool {
-        let leader = self.raft.server_metrics().borrow_watched().current_leader;
-        self.batcher.term().is_none() && leader.is_none_or(|leader| leader == self.node)
+    /// As [`LeaderTracker::is_followed`], and records the result for the heartbeats.
+    fn check_quorum(&self, term: u64) -> bool {
+        let is_followed = self.is_followed(term);
+        self.roster.set_quorum_lost(!is_followed);
+        is_followed
     }
 
     fn is_heard(&self, leader: u64) -> bool {
