@@ -57,6 +57,18 @@ const UNDO_LOG_INTERVAL: Duration = Duration::from_secs(60);
 /// A log of at most this many segments is not shortened before it lacks the next one.
 const UNTRIMMED_SEGMENTS: u64 = 2;
 
+/// How long writes wait for a running snapshot that keeps the node from freeing space. A backup may run for hours.
+const BLOCKED_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// The result of one attempt to free space.
+struct Attempt {
+    /// Whether the next segment exists now.
+    has_segment: bool,
+    worked: Duration,
+    /// Another snapshot or purge was running, so the attempt says nothing about the space that can be freed.
+    was_blocked: bool,
+}
+
 impl Group {
     /// Frees space when the log finds none. While there is space, keeps the ballast at its size.
     pub(super) async fn relieve_full_disk(&self) {
@@ -66,6 +78,7 @@ impl Group {
         let mut measure_at = now;
         let mut older_bytes = 0;
         let mut tried_bytes = 0;
+        let mut blocked_since = None;
         while self.host.next_tick(&mut ticks).await {
             if Instant::now() >= measure_at {
                 measure_at = Instant::now() + SPACE_INTERVAL;
@@ -80,12 +93,17 @@ impl Group {
                     let has_shrunk = store_bytes < tried_bytes;
                     let may_trim = Instant::now() >= trim_at
                         && (has_shrunk || self.host.wal.stats().segments > UNTRIMMED_SEGMENTS);
+                    let begun = Instant::now();
+                    let lacks = self.host.wal.lacks();
+                    let Attempt { has_segment, worked, was_blocked } = self.relieve_once(may_trim).await;
+                    blocked_since = was_blocked.then(|| blocked_since.unwrap_or(begun));
+                    if blocked_since.is_some_and(|since| since.elapsed() < BLOCKED_TIMEOUT) {
+                        continue;
+                    }
                     tried_bytes = if may_trim { store_bytes } else { store_bytes.max(tried_bytes) };
                     if may_trim {
-                        trim_at = Instant::now() + NOTHING_FREED_DELAY;
+                        trim_at = begun + NOTHING_FREED_DELAY;
                     }
-                    let lacks = self.host.wal.lacks();
-                    let (has_segment, worked) = self.relieve_once(may_trim).await;
                     // Reserve the ballast before the log takes the freed space. Without it the node could not
                     // free space the next time. If nothing was freed, the disk has no more space than before.
                     if has_segment && (!worked.is_zero() || Instant::now() >= fit_at) {
@@ -111,6 +129,8 @@ impl Group {
                 Some(Lack::Space) => {}
                 None => {
                     self.batcher.disks.set_exhausted(false);
+                    blocked_since = None;
+                    trim_at = Instant::now();
                     // An older snapshot takes the place of the ballast.
                     let before = std::mem::replace(&mut older_bytes, self.snapshots.older_bytes());
                     if Instant::now() >= fit_at || older_bytes > before + before / 8 {
@@ -127,9 +147,8 @@ impl Group {
         *self.members.free_disk_bytes.lock() = space.ok().flatten().map(|space| space.free_bytes);
     }
 
-    /// Frees space if the next segment is missing or `trim` is set. Returns whether the next segment exists
-    /// now, and how long the work took.
-    async fn relieve_once(&self, trim: bool) -> (bool, Duration) {
+    /// Frees space if the next segment is missing or `trim` is set.
+    async fn relieve_once(&self, trim: bool) -> Attempt {
         let lacks = self.host.wal.lacks();
         let mut worked = Duration::ZERO;
         if self.host.wal.lacks_segment() || trim {
@@ -139,20 +158,20 @@ impl Group {
             match made {
                 Ok(()) => {}
                 // Another snapshot or purge is under way. It frees space as well.
-                Err(AdminError::Busy) => return (true, worked),
+                Err(AdminError::Busy) => return Attempt { has_segment: true, worked, was_blocked: true },
                 Err(error) => tracing::debug!(%error, "the node cannot shorten its log"),
             }
-            // The log removes files on its own thread, which may have to wait for a processor. Do not refuse
-            // writes because of that.
-            let is_first = !self.batcher.disks.is_out_of_disk();
-            let is_short = || match is_first {
-                true => self.host.wal.room() == Room::Reserve && self.host.wal.lacks() == lacks,
-                false => self.host.wal.lacks_segment(),
-            };
-            let end = Instant::now() + FREED_SPACE_TIMEOUT;
-            while is_short() && Instant::now() < end {
-                tokio::time::sleep(DISK_CHECK_INTERVAL).await;
-            }
+        }
+        // The log removes files on its own thread, which may have to wait for a processor. Do not refuse
+        // writes because of that.
+        let is_first = !self.batcher.disks.is_out_of_disk();
+        let is_short = || match is_first {
+            true => self.host.wal.room() == Room::Reserve && self.host.wal.lacks() == lacks,
+            false => self.host.wal.lacks_segment(),
+        };
+        let end = Instant::now() + FREED_SPACE_TIMEOUT;
+        while is_short() && Instant::now() < end {
+            tokio::time::sleep(DISK_CHECK_INTERVAL).await;
         }
         // A new lack may have followed the one that was relieved: fast writers have filled the freed space
         // again.
@@ -163,7 +182,7 @@ impl Group {
             );
         }
         self.batcher.disks.set_exhausted(is_short);
-        (!self.host.wal.lacks_segment(), worked)
+        Attempt { has_segment: !self.host.wal.lacks_segment(), worked, was_blocked: false }
     }
 
     /// Purges the log up to the newest snapshot. If that frees too little, takes a new snapshot and purges
