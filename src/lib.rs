@@ -1,8 +1,8 @@
 //! Kvorum: a replicated, Redis-compatible in-memory key-value store. Keys, TTLs and evictions are replicated with Raft,
 //! so they survive a failover.
 //!
-//! [`docs`] is the manual. To read the code, start with [`docs::architecture`], which shows the layers and the write and
-//! read paths. Each module begins with its purpose and invariants.
+//! The manual is in `src/docs`. To read the code, start with `src/docs/architecture.md`, which shows the layers and the
+//! write and read paths. Each module begins with its purpose and invariants.
 //!
 //! A module imports only from the layers below it. `tests/architecture` enforces this.
 
@@ -20,7 +20,6 @@ mod commands;
 pub mod config;
 mod directory;
 pub mod disk;
-pub mod docs;
 mod grpc;
 mod history;
 pub mod http;

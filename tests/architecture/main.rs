@@ -129,6 +129,11 @@ fn links_in_documents_lead_somewhere() {
 }
 
 #[test]
+fn pages_that_code_alerts_and_the_chart_name_exist() {
+    check(pages::check_paths);
+}
+
+#[test]
 fn every_source_file_is_part_of_a_crate() {
     check(leftovers::check_sources);
 }

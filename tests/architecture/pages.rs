@@ -1,23 +1,19 @@
 //! The README is short and leads to every page, and no link of a document leads nowhere.
 //!
-//! Documents are all Markdown files of the checkout. A link is `[text](target)` or a definition `[name]: target`, outside of
-//! code. Targets with a scheme (`https:`) are not looked at. In `#heading` a heading has the name that GitHub and rustdoc
-//! give it.
+//! Documents are all Markdown files of the checkout. A link is `[text](target)`, outside of code. Targets with a scheme
+//! (`https:`) are not looked at. In `#heading` a heading has the name that GitHub gives it.
 //!
-//! The pages in `src/docs` are read as files and through rustdoc, where no page is a file. So a page leads to another one by
-//! name only: `[text][http-errors]`. The page and `links.txt` both define the name, and must agree on the page and the section.
+//! The binary, the alerts, the chart and the Compose files name a page by its path from the root of the checkout.
 
 use crate::project::{Project, Violation};
 
 const README: &str = "README.md";
 const PAGES: &str = "src/docs/";
-const PAGES_MODULE: &str = "src/docs/mod.rs";
-const NAMES: &str = "src/docs/links.txt";
 
 /// Longest README. A reader takes it in at once; the rest belongs into a page.
 const MAX_README_BYTES: usize = 10_000;
 
-/// The README keeps to its length and leads to every page, and rustdoc shows every page.
+/// The README keeps to its length and leads to every page.
 pub(crate) fn check_readme(project: &Project) -> Vec<Violation> {
     let text = |file: &str| project.files.get(file).map_or("", String::as_str);
     let mut violations = Vec::new();
@@ -26,12 +22,9 @@ pub(crate) fn check_readme(project: &Project) -> Vec<Violation> {
         violations.push(Violation::new(README, 1, format!("{bytes} bytes, at most {MAX_README_BYTES}")));
     }
     let readme = links(text(README));
-    for (file, page) in documents(project).filter_map(|(file, _)| Some((file, file.strip_prefix(PAGES)?))) {
+    for (file, _) in documents(project).filter(|(file, _)| file.starts_with(PAGES)) {
         if !readme.iter().any(|link| link.target == file) {
             violations.push(Violation::new(file, 1, format!("{README} does not lead here")));
-        }
-        if !text(PAGES_MODULE).contains(&format!("include_str!(\"{page}\")")) {
-            violations.push(Violation::new(file, 1, format!("{PAGES_MODULE} does not show this page")));
         }
     }
     violations
@@ -39,24 +32,35 @@ pub(crate) fn check_readme(project: &Project) -> Vec<Violation> {
 
 /// Every relative link leads to a file, a folder or a heading that exists.
 pub(crate) fn check_links(project: &Project) -> Vec<Violation> {
-    let names = project.files.get(NAMES).map_or("", String::as_str);
     let mut violations = Vec::new();
     for (file, text) in documents(project) {
-        for Link { line, name, target } in links(text) {
-            let mut note = |what: String| violations.push(Violation::new(file, line, what));
+        for Link { line, target } in links(text) {
             if !leads_somewhere(project, file, &target) {
-                note(format!("`{target}` does not exist"));
+                violations.push(Violation::new(file, line, format!("`{target}` does not exist")));
             }
-            if !file.starts_with(PAGES) || target.starts_with('#') || target.contains(':') {
-                continue;
+        }
+        for (at, line) in without_code(text).lines().enumerate() {
+            if line.contains("][") || (line.starts_with('[') && line.contains("]: ")) {
+                violations.push(Violation::new(
+                    file,
+                    at + 1,
+                    "only inline links are checked: write `[text](target)`",
+                ));
             }
-            match name {
-                None => note(format!("`{target}`: rustdoc has no such file; lead to a page by its name")),
-                Some(name) => {
-                    let definition = format!("[{name}]: {}", rustdoc_target(file, &target));
-                    if !names.lines().any(|line| line == definition) {
-                        note(format!("{NAMES} lacks `{definition}`"));
-                    }
+        }
+    }
+    violations
+}
+
+/// Every page and heading that a file outside of the tests names by its path exists.
+pub(crate) fn check_paths(project: &Project) -> Vec<Violation> {
+    let is_separator = |letter: char| !letter.is_alphanumeric() && !"/._-#".contains(letter);
+    let mut violations = Vec::new();
+    for (file, text) in project.files.iter().filter(|(file, _)| !file.starts_with("tests/")) {
+        for (at, line) in text.lines().enumerate().filter(|(_, line)| line.contains(PAGES)) {
+            for path in line.split(is_separator).map(|word| word.trim_end_matches('.')) {
+                if path.starts_with(PAGES) && !leads_somewhere(project, README, path) {
+                    violations.push(Violation::new(file, at + 1, format!("`{path}` does not exist")));
                 }
             }
         }
@@ -64,17 +68,9 @@ pub(crate) fn check_links(project: &Project) -> Vec<Violation> {
     violations
 }
 
-/// The module and the section that show the target of a link in `file`.
-fn rustdoc_target(file: &str, target: &str) -> String {
-    let path = resolved(file, target);
-    format!("crate::docs::{}", path.trim_start_matches(PAGES).replace(".md", "").replace('/', "::"))
-}
-
 /// A link as it is written.
 struct Link {
     line: usize,
-    /// The name that a definition gives to the target.
-    name: Option<String>,
     target: String,
 }
 
@@ -86,17 +82,8 @@ fn documents(project: &Project) -> impl Iterator<Item = (&str, &str)> {
 fn links(text: &str) -> Vec<Link> {
     let mut links = Vec::new();
     for (at, line) in without_code(text).lines().enumerate() {
-        let line_number = at + 1;
-        if let Some((name, target)) = line.strip_prefix('[').and_then(|rest| rest.split_once("]: ")) {
-            let (name, target) = (Some(name.to_owned()), target.trim().to_owned());
-            links.push(Link { line: line_number, name, target });
-        }
         let targets = line.split("](").skip(1).filter_map(|rest| rest.split_once(')'));
-        links.extend(targets.map(|(target, _)| Link {
-            line: line_number,
-            name: None,
-            target: target.to_owned(),
-        }));
+        links.extend(targets.map(|(target, _)| Link { line: at + 1, target: target.to_owned() }));
     }
     links
 }
@@ -168,8 +155,6 @@ mod tests {
         rule(&Project::planted(files)).iter().map(ToString::to_string).collect()
     }
 
-    const MODULE: (&str, &str) = (PAGES_MODULE, "#[doc = include_str!(\"http.md\")] pub mod http {}");
-
     #[test]
     fn a_long_readme_is_found() {
         let long = "x".repeat(MAX_README_BYTES + 1);
@@ -181,11 +166,9 @@ mod tests {
     fn a_page_that_nothing_leads_to_is_found() {
         let page = ("src/docs/http.md", "");
         let linked = (README, "[HTTP](src/docs/http.md)");
-        assert_eq!(found(check_readme, &[linked, MODULE, page]), Vec::<String>::new());
+        assert_eq!(found(check_readme, &[linked, page]), Vec::<String>::new());
         let expected = ["src/docs/http.md:1: README.md does not lead here"];
-        assert_eq!(found(check_readme, &[(README, "`[HTTP](src/docs/http.md)`"), MODULE, page]), expected);
-        let expected = ["src/docs/http.md:1: src/docs/mod.rs does not show this page"];
-        assert_eq!(found(check_readme, &[linked, page]), expected);
+        assert_eq!(found(check_readme, &[(README, "`[HTTP](src/docs/http.md)`"), page]), expected);
     }
 
     #[test]
@@ -200,7 +183,6 @@ mod tests {
             "# Here I am\n[a](#here-i-am)",
             "[a](https://example.com/x.md)",
             "`[a](x.md)` and `b\n[a](x.md)`\n```text\n[a](x.md)\n```",
-            "[a]: tests/bench/README.md",
         ] {
             assert_eq!(at(README, right), 0, "{right}");
         }
@@ -209,6 +191,7 @@ mod tests {
             "[a](tests/bench/README.md#disk)",
             "[a](#here)",
             "[a]: x.md",
+            "[a][b]",
             "an open ` \n\n[a](x.md)",
         ] {
             assert_eq!(at(README, wrong), 1, "{wrong}");
@@ -218,18 +201,10 @@ mod tests {
     }
 
     #[test]
-    fn a_page_leads_to_another_by_name() {
-        let links = |text| {
-            let names = (NAMES, "[http]: crate::docs::http\n[http-errors]: crate::docs::http#errors\n");
-            let http = ("src/docs/http.md", "## Errors\n## Batches\n");
-            found(check_links, &[http, ("src/docs/guide/start.md", text), names])
-        };
-        assert_eq!(links("See [HTTP][http].\n\n[http]: ../http.md"), Vec::<String>::new());
-        assert_eq!(links("[http-errors]: ../http.md#errors"), Vec::<String>::new());
-        let expected = ["src/docs/guide/start.md:1: src/docs/links.txt lacks `[api]: crate::docs::http`"];
-        assert_eq!(links("[api]: ../http.md"), expected);
-        assert_eq!(links("[http-errors]: ../http.md#batches").len(), 1, "rustdoc shows another section");
-        assert_eq!(links("[http-errors]: ../http.md").len(), 1, "the file leads to the top of the page");
-        assert_eq!(links("[HTTP](../http.md)").len(), 1);
+    fn a_path_that_leads_nowhere_is_found() {
+        let at = |text| found(check_paths, &[("helm/rules.yaml", text), ("src/docs/http.md", "## Errors")]);
+        assert_eq!(at("runbook: src/docs/http.md#errors # See src/docs/http.md."), Vec::<String>::new());
+        assert_eq!(at("\n\"src/docs/grpc.md\""), ["helm/rules.yaml:2: `src/docs/grpc.md` does not exist"]);
+        assert_eq!(at("runbook: src/docs/http.md#batches").len(), 1);
     }
 }

@@ -87,7 +87,9 @@ impl Project {
     /// Reads the files that rules look at.
     pub(crate) fn load(root: &FilePath) -> Self {
         let mut files = BTreeMap::new();
-        for name in [".github", "docker", "src", "tests", "Cargo.toml", "LICENSE", "README.md"] {
+        let folders = [".github", "docker", "helm/kvorum", "src", "tests"];
+        for name in folders.into_iter().chain([".env", "Cargo.toml", "LICENSE", "README.md", "compose.yaml"])
+        {
             read(root, name, &mut files);
         }
         assert!(files.contains_key("src/lib.rs"), "src/lib.rs is not below {}", root.display());

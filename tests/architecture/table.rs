@@ -79,7 +79,6 @@ pub(crate) const LAYERS: &[Layer] = &[
     ("boxed", "system"),
     // Random ids and threads, which a simulation can replace.
     ("system", ""),
-    ("docs", ""),
 ];
 
 /// Whether the table lets one layer import from another.

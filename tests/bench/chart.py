@@ -1,8 +1,5 @@
 #!/usr/bin/env python3
-"""Draws the chart of the benchmarks page from its table "Without pipelining". With --check it only compares them.
-
-The chart is text, because rustdoc shows the page too and copies no pictures.
-"""
+"""Draws the chart of the benchmarks page from its table "Without pipelining". With --check it only compares them."""
 
 import pathlib
 import re
