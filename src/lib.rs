@@ -6,6 +6,8 @@
 //!
 //! A module imports only from the layers below it. `tests/architecture` enforces this.
 
+#![cfg_attr(not(test), warn(clippy::too_many_lines))]
+
 mod allocator;
 mod app;
 mod auth;

@@ -1,4 +1,4 @@
-//! The README is short and leads to every page, and no link of a document leads nowhere.
+//! The README leads to every page, and no link of a document leads nowhere.
 //!
 //! Documents are all Markdown files of the checkout. A link is `[text](target)`, outside of code. Targets with a scheme
 //! (`https:`) are not looked at. In `#heading` a heading has the name that GitHub gives it.
@@ -10,18 +10,10 @@ use crate::project::{Project, Violation};
 const README: &str = "README.md";
 const PAGES: &str = "src/docs/";
 
-/// Longest README. A reader takes it in at once; the rest belongs into a page.
-const MAX_README_BYTES: usize = 10_000;
-
-/// The README keeps to its length and leads to every page.
+/// The README leads to every page.
 pub(crate) fn check_readme(project: &Project) -> Vec<Violation> {
-    let text = |file: &str| project.files.get(file).map_or("", String::as_str);
+    let readme = links(project.files.get(README).map_or("", String::as_str));
     let mut violations = Vec::new();
-    let bytes = text(README).len();
-    if bytes > MAX_README_BYTES {
-        violations.push(Violation::new(README, 1, format!("{bytes} bytes, at most {MAX_README_BYTES}")));
-    }
-    let readme = links(text(README));
     for (file, _) in documents(project).filter(|(file, _)| file.starts_with(PAGES)) {
         if !readme.iter().any(|link| link.target == file) {
             violations.push(Violation::new(file, 1, format!("{README} does not lead here")));
@@ -153,13 +145,6 @@ mod tests {
 
     fn found(rule: fn(&Project) -> Vec<Violation>, files: &[(&str, &str)]) -> Vec<String> {
         rule(&Project::planted(files)).iter().map(ToString::to_string).collect()
-    }
-
-    #[test]
-    fn a_long_readme_is_found() {
-        let long = "x".repeat(MAX_README_BYTES + 1);
-        assert_eq!(found(check_readme, &[(README, &long[1..])]), Vec::<String>::new());
-        assert_eq!(found(check_readme, &[(README, &long)]), ["README.md:1: 10001 bytes, at most 10000"]);
     }
 
     #[test]

@@ -3,8 +3,7 @@
 //! Resolving a path follows modules, declared names, `pub use` and private imports, by name or by glob. Where
 //! a name cannot be found (a macro made it, an enum brought it), the path counts as naming the file of the
 //! innermost module that was found. A glob import counts for the module it names, not for that module's
-//! re-exports. Module files named by `#[path]` are not understood; the rule on dead files refuses the
-//! attribute.
+//! re-exports. Module files named by `#[path]` are not understood.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -62,13 +61,10 @@ impl Reference {
 }
 
 /// A module as the list of its names from the crate's root. Those of `main.rs`, a crate of its own, start with
-/// [`MAIN`], those of a test with the name of its file in parentheses.
+/// [`MAIN`].
 type ModulePath = Vec<String>;
 
 const MAIN: &str = "(main)";
-
-/// The one module that test binaries share, by `#[path]`.
-pub(crate) const HARNESS: &str = "tests/harness/mod.rs";
 
 /// Where the rest of a path may lead through imports before it is given up as a loop.
 const MAX_HOPS: usize = 16;
@@ -76,7 +72,8 @@ const MAX_HOPS: usize = 16;
 /// Files by their path from the root of the checkout.
 pub(crate) struct Project {
     pub(crate) files: BTreeMap<String, String>,
-    pub(crate) sources: BTreeMap<String, Source>,
+    /// The files below src/.
+    sources: BTreeMap<String, Source>,
     /// Everything that the crate's own files name of each other.
     pub(crate) references: Vec<Reference>,
     modules: BTreeMap<ModulePath, String>,
@@ -107,36 +104,8 @@ impl Project {
         let mut project = Self { files, sources, references: Vec::new(), modules, homes };
         project.reach("src/lib.rs", Vec::new(), false);
         project.reach("src/main.rs", vec![MAIN.into()], false);
-        for file in project.test_roots() {
-            project.reach(&file, vec![format!("({file})")], true);
-        }
         project.references = project.find_references();
         project
-    }
-
-    /// The files below tests/ that cargo compiles as crates: by its own rules, or named in a Cargo.toml, be it that of a
-    /// package of its own.
-    fn test_roots(&self) -> Vec<String> {
-        let manifests =
-            self.files.iter().filter_map(|(name, text)| Some((name.strip_suffix("Cargo.toml")?, text)));
-        let manifests: Vec<(&str, &String)> = manifests.collect();
-        let is_named = |file: &str| {
-            manifests.iter().any(|(folder, text)| {
-                let below = file.strip_prefix(folder);
-                below.is_some_and(|below| text.contains(&format!("path = \"{below}\"")))
-            })
-        };
-        let is_root =
-            |file: &&String| match file.strip_prefix("tests/").map(|below| below.split('/').collect()) {
-                None => false,
-                Some::<Vec<_>>(parts) => {
-                    parts.len() == 1
-                        || (parts.len() == 2 && parts[1] == "main.rs")
-                        || *file == HARNESS
-                        || is_named(file)
-                }
-            };
-        self.sources.keys().filter(is_root).cloned().collect()
     }
 
     /// Follows the `mod` declarations of a file.
@@ -161,17 +130,12 @@ impl Project {
 
     /// The sources of the crate, without the integration tests.
     pub(crate) fn crate_sources(&self) -> impl Iterator<Item = (&str, &Source)> {
-        self.sources.iter().filter(|(name, _)| name.starts_with("src/")).map(|(n, s)| (n.as_str(), s))
+        self.sources.iter().map(|(n, s)| (n.as_str(), s))
     }
 
-    /// Whether a chain of `mod` leads from lib.rs, main.rs or a test to the file.
-    pub(crate) fn is_reached(&self, file: &str) -> bool {
-        self.homes.contains_key(file)
-    }
-
-    /// Whether the whole file is test code: under tests/, or behind a `#[cfg(test)] mod`.
+    /// Whether the whole file is test code: it stands behind a `#[cfg(test)] mod`.
     pub(crate) fn is_test_file(&self, file: &str) -> bool {
-        file.starts_with("tests/") || self.homes.get(file).is_some_and(|(_, test)| *test)
+        self.homes.get(file).is_some_and(|(_, test)| *test)
     }
 
     fn find_references(&self) -> Vec<Reference> {
@@ -263,11 +227,6 @@ impl Project {
         let globs = source.uses.iter().filter(top).filter(|u| u.glob);
         named.chain(globs).find_map(onward).or_else(|| Some(file.clone()))
     }
-
-    /// All sources but those of these rules, whose own tests quote the patterns that they look for.
-    pub(crate) fn sources_but_rules(&self) -> impl Iterator<Item = &Source> {
-        self.sources.iter().filter(|(file, _)| !file.starts_with("tests/architecture/")).map(|(_, s)| s)
-    }
 }
 
 /// Parses all sources, each half of them on a thread: this takes most of the time of these tests.
@@ -276,7 +235,8 @@ fn parse(files: &BTreeMap<String, String>) -> BTreeMap<String, Source> {
         Ok(source) => ((*name).clone(), source),
         Err(error) => panic!("{name}:{}: {error}", error.span().start().line),
     };
-    let sources: Vec<_> = files.iter().filter(|(name, _)| name.ends_with(".rs")).collect();
+    let sources: Vec<_> =
+        files.iter().filter(|(name, _)| name.starts_with("src/") && name.ends_with(".rs")).collect();
     let (left, right) = sources.split_at(sources.len() / 2);
     thread::scope(|scope| {
         let left = scope.spawn(|| left.iter().map(parse).collect::<Vec<_>>());

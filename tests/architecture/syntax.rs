@@ -1,7 +1,7 @@
-//! The facts of one source file that rules ask for: imports, paths, items, functions, and which of them are test code.
+//! The facts of one source file that rules ask for: imports, paths, items, and which of them are test code.
 //!
 //! `syn` parses the file. The arguments of a macro are not Rust until the macro has run, so their tokens are searched
-//! for paths and functions instead. Of a `use` inside of such arguments, only the part before its group counts.
+//! for paths instead. Of a `use` inside of such arguments, only the part before its group counts.
 
 use std::ops::Range;
 
@@ -40,36 +40,21 @@ pub(crate) struct Use {
 /// An item outside of functions, imports excepted.
 #[derive(Clone, Debug)]
 pub(crate) struct Declaration {
-    /// The keyword that introduces it: `struct`, `impl`, `mod`.
-    pub(crate) keyword: &'static str,
     /// Empty for an `impl` or a macro call.
     pub(crate) name: String,
     pub(crate) inside: Vec<String>,
-    pub(crate) line: usize,
     pub(crate) test: bool,
     /// A `mod name;`, which has a file of its own.
     pub(crate) file: bool,
-}
-
-/// A function with a body.
-#[derive(Clone, Debug)]
-pub(crate) struct Function {
-    pub(crate) name: String,
-    pub(crate) line: usize,
-    /// From `fn` to the closing brace.
-    pub(crate) lines: usize,
-    pub(crate) test: bool,
 }
 
 /// One parsed file.
 #[derive(Debug, Default)]
 pub(crate) struct Source {
     pub(crate) tokens: Vec<Token>,
-    pub(crate) lines: usize,
     pub(crate) paths: Vec<Path>,
     pub(crate) uses: Vec<Use>,
     pub(crate) declared: Vec<Declaration>,
-    pub(crate) functions: Vec<Function>,
     /// From where to where items of test code reach.
     tests: Vec<Range<Place>>,
 }
@@ -82,12 +67,11 @@ impl Source {
     pub(crate) fn parse(text: &str) -> syn::Result<Self> {
         let stream: TokenStream = text.parse()?;
         let tokens = flatten(stream.clone());
-        let lines = text.lines().count();
-        let mut reader = Reader { source: Self { lines, ..Self::default() }, ..Reader::default() };
+        let mut reader = Reader::default();
         let file: syn::File = syn::parse2(stream)?;
         if file.attrs.iter().any(is_test) {
             reader.test = true;
-            reader.source.tests.push((1, 0)..(lines, usize::MAX));
+            reader.source.tests.push((1, 0)..(usize::MAX, 0));
         }
         reader.visit_file(&file);
         Ok(Self { tokens, ..reader.source })
@@ -97,11 +81,6 @@ impl Source {
     pub(crate) fn is_test(&self, token: usize) -> bool {
         let place = (self.tokens[token].line, self.tokens[token].column);
         self.tests.iter().any(|test| test.contains(&place))
-    }
-
-    /// Lines that are not part of a test item.
-    pub(crate) fn lines_without_tests(&self) -> usize {
-        self.lines.saturating_sub(self.tests.iter().map(|test| test.end.0 - test.start.0 + 1).sum())
     }
 
     /// Token numbers where the given words and punctuation follow each other.
@@ -154,25 +133,25 @@ fn is_test(attribute: &Attribute) -> bool {
     marks_test || (is_cfg && attribute.parse_args().is_ok_and(|meta: Meta| asks_for_test(&meta)))
 }
 
-/// Keyword, name and attributes of an item.
-fn head(item: &Item) -> (&'static str, Option<&Ident>, &[Attribute]) {
+/// Name and attributes of an item.
+fn head(item: &Item) -> (Option<&Ident>, &[Attribute]) {
     match item {
-        Item::Const(i) => ("const", Some(&i.ident), &i.attrs),
-        Item::Enum(i) => ("enum", Some(&i.ident), &i.attrs),
-        Item::ExternCrate(i) => ("extern", Some(&i.ident), &i.attrs),
-        Item::Fn(i) => ("fn", Some(&i.sig.ident), &i.attrs),
-        Item::ForeignMod(i) => ("extern", None, &i.attrs),
-        Item::Impl(i) => ("impl", None, &i.attrs),
-        Item::Macro(i) => ("macro", i.ident.as_ref(), &i.attrs),
-        Item::Mod(i) => ("mod", Some(&i.ident), &i.attrs),
-        Item::Static(i) => ("static", Some(&i.ident), &i.attrs),
-        Item::Struct(i) => ("struct", Some(&i.ident), &i.attrs),
-        Item::Trait(i) => ("trait", Some(&i.ident), &i.attrs),
-        Item::TraitAlias(i) => ("trait", Some(&i.ident), &i.attrs),
-        Item::Type(i) => ("type", Some(&i.ident), &i.attrs),
-        Item::Union(i) => ("union", Some(&i.ident), &i.attrs),
-        Item::Use(i) => ("use", None, &i.attrs),
-        _ => ("item", None, &[]),
+        Item::Const(i) => (Some(&i.ident), &i.attrs),
+        Item::Enum(i) => (Some(&i.ident), &i.attrs),
+        Item::ExternCrate(i) => (Some(&i.ident), &i.attrs),
+        Item::Fn(i) => (Some(&i.sig.ident), &i.attrs),
+        Item::ForeignMod(i) => (None, &i.attrs),
+        Item::Impl(i) => (None, &i.attrs),
+        Item::Macro(i) => (i.ident.as_ref(), &i.attrs),
+        Item::Mod(i) => (Some(&i.ident), &i.attrs),
+        Item::Static(i) => (Some(&i.ident), &i.attrs),
+        Item::Struct(i) => (Some(&i.ident), &i.attrs),
+        Item::Trait(i) => (Some(&i.ident), &i.attrs),
+        Item::TraitAlias(i) => (Some(&i.ident), &i.attrs),
+        Item::Type(i) => (Some(&i.ident), &i.attrs),
+        Item::Union(i) => (Some(&i.ident), &i.attrs),
+        Item::Use(i) => (None, &i.attrs),
+        _ => (None, &[]),
     }
 }
 
@@ -207,25 +186,16 @@ impl Reader {
     }
 
     fn declare(&mut self, item: &Item) {
-        let (keyword, name, _) = head(item);
-        if self.local || keyword == "use" {
+        let (name, _) = head(item);
+        if self.local || matches!(item, Item::Use(_)) {
             return;
         }
         self.source.declared.push(Declaration {
-            keyword,
             name: name.map(text_of).unwrap_or_default(),
             inside: self.inside.clone(),
-            line: name.map_or_else(|| item.span(), Ident::span).start().line,
             test: self.test,
             file: matches!(item, Item::Mod(module) if module.content.is_none()),
         });
-    }
-
-    fn function(&mut self, signature: &syn::Signature, body: &Block) {
-        let line = signature.fn_token.span.start().line;
-        let lines = body.brace_token.span.close().end().line - line + 1;
-        let name = text_of(&signature.ident);
-        self.source.functions.push(Function { name, line, lines, test: self.test });
     }
 
     /// Notes the names that one branch of a `use` brings in.
@@ -266,36 +236,17 @@ impl Visit<'_> for Reader {
         visit_field(syn::Field);
         visit_field_value(syn::FieldValue);
         visit_impl_item_const(syn::ImplItemConst);
+        visit_impl_item_fn(syn::ImplItemFn);
         visit_local(syn::Local);
         visit_stmt_macro(syn::StmtMacro);
+        visit_trait_item_fn(syn::TraitItemFn);
         visit_variant(syn::Variant);
     }
 
     fn visit_item(&mut self, item: &Item) {
-        self.within(head(item).2, item, |reader| {
+        self.within(head(item).1, item, |reader| {
             reader.declare(item);
             visit::visit_item(reader, item);
-        });
-    }
-
-    fn visit_item_fn(&mut self, item: &syn::ItemFn) {
-        self.function(&item.sig, &item.block);
-        visit::visit_item_fn(self, item);
-    }
-
-    fn visit_impl_item_fn(&mut self, item: &syn::ImplItemFn) {
-        self.within(&item.attrs, item, |reader| {
-            reader.function(&item.sig, &item.block);
-            visit::visit_impl_item_fn(reader, item);
-        });
-    }
-
-    fn visit_trait_item_fn(&mut self, item: &syn::TraitItemFn) {
-        self.within(&item.attrs, item, |reader| {
-            if let Some(body) = &item.default {
-                reader.function(&item.sig, body);
-            }
-            visit::visit_trait_item_fn(reader, item);
         });
     }
 
@@ -341,9 +292,6 @@ impl Visit<'_> for Reader {
         let tokens = flatten(stream.clone());
         let mut at = 0;
         while at < tokens.len() {
-            if let Some(function) = function_at(&tokens[at..], self.test) {
-                self.source.functions.push(function);
-            }
             let (segments, global) = path_at(&tokens, at);
             let length = (2 * segments.len()).saturating_sub(usize::from(!global));
             if global || segments.len() > 1 {
@@ -375,19 +323,6 @@ fn path_at(tokens: &[Token], at: usize) -> (Vec<String>, bool) {
     }
     let global = global && !segments.is_empty();
     (segments, global)
-}
-
-/// The function whose `fn` is the first token.
-fn function_at(tokens: &[Token], test: bool) -> Option<Function> {
-    let [keyword, name, rest @ ..] = tokens else { return None };
-    let mut depth = 0;
-    let closes = |token: &&Token| {
-        depth += i32::from(token.is("{")) - i32::from(token.is("}"));
-        token.is("}") && depth == 0
-    };
-    let line = keyword.line;
-    let body = rest.iter().filter(|_| keyword.is("fn") && name.kind == Kind::Word).find(closes)?;
-    Some(Function { name: name.text.clone(), line, lines: body.line - line + 1, test })
 }
 
 #[cfg(test)]

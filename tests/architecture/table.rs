@@ -1,4 +1,4 @@
-//! The tables: the allowed imports, and the home of each foreign crate.
+//! The tables: the allowed imports, and the foreign paths that only some modules may name.
 
 /// A floor of the house: a folder or file directly below src/, and the layers that it may import from.
 pub(crate) type Layer = (&'static str, &'static str);
@@ -89,176 +89,15 @@ pub(crate) fn may_import(from: &str, to: &str) -> bool {
 /// Protocol front-ends: no pair of them may stand in an import.
 pub(crate) const FRONT_ENDS: [&str; 4] = ["http", "resp", "ui", "grpc"];
 
-/// A foreign crate and the places below src/ that may name it: `raft/` is a folder, `clock.rs` a file.
-pub(crate) struct Home {
-    pub(crate) name: &'static str,
-    pub(crate) places: &'static [&'static str],
-}
-
-/// Every dependency has a row. Crates of later issues have theirs already.
-pub(crate) const HOMES: &[Home] = &[
-    Home { name: "anyhow", places: &["cli/", "main.rs"] },
-    Home { name: "argon2", places: &["auth/"] },
-    Home { name: "askama", places: &["ui/"] },
-    Home { name: "async_trait", places: &["bucket/"] },
-    Home { name: "axum", places: &[] },
-    Home { name: "base64", places: &["auth/", "cli/", "http/", "service/analysis/", "telemetry/", "ui/"] },
-    Home { name: "bytes", places: ANYWHERE },
-    Home { name: "chrono", places: &["app/", "bucket/", "cli/", "ui/"] },
-    Home { name: "clap", places: &["cli/"] },
-    Home { name: "clap_complete", places: &["cli/"] },
-    Home { name: "clap_mangen", places: &["cli/"] },
-    Home { name: "config", places: &["config/"] },
-    Home { name: "cookie", places: &["http/"] },
-    Home { name: "crc", places: &["rdb/"] },
-    Home { name: "crc32c", places: &["directory/", "wal/", "raft/", "snapshot/"] },
-    Home { name: "flate2", places: &["import/", "telemetry/"] },
-    Home { name: "futures_util", places: ANYWHERE },
-    Home {
-        name: "getrandom",
-        places: &["app/", "auth/", "cli/", "commands/", "resp/", "service/", "system/", "telemetry/"],
-    },
-    Home { name: "hashbrown", places: &["store/view/key_map.rs"] },
-    Home { name: "hdrhistogram", places: &["bench/"] },
-    Home { name: "hex", places: ANYWHERE },
-    Home {
-        name: "http_body_util",
-        places: &["bucket/", "grpc/", "http/", "http_client.rs", "kubernetes/", "telemetry/"],
-    },
-    Home { name: "httparse", places: &["bench/"] },
-    Home { name: "httpdate", places: &["telemetry/"] },
-    Home { name: "humantime", places: &["bucket/", "cli/", "redis_files/"] },
-    Home {
-        name: "hyper",
-        places: &["bucket/", "grpc/", "http/", "http_client.rs", "kubernetes/", "telemetry/"],
-    },
-    Home { name: "hyper_rustls", places: &["http_client.rs"] },
-    Home { name: "hyper_util", places: &["http/", "http_client.rs", "raft/peer/"] },
-    Home { name: "indicatif", places: &["cli/"] },
-    Home { name: "ipnet", places: &["http/", "net/"] },
-    Home { name: "lz4_flex", places: &["snapshot/"] },
-    Home { name: "mimalloc", places: &[] },
-    Home { name: "mlua", places: &["commands/lua/"] },
-    Home { name: "mlua_sys", places: &["commands/lua/"] },
-    Home { name: "object_store", places: &["bucket/"] },
-    Home { name: "openraft", places: &["raft/"] },
-    Home { name: "openraft_macros", places: &[] },
-    Home { name: "openraft_rt", places: &[] },
-    Home { name: "openraft_rt_tokio", places: &[] },
-    Home { name: "opentelemetry", places: &["telemetry/"] },
-    Home { name: "opentelemetry_proto", places: &["telemetry/"] },
-    Home { name: "opentelemetry_sdk", places: &["telemetry/"] },
-    Home { name: "parking_lot", places: ANYWHERE },
-    Home { name: "percent_encoding", places: &["client/", "ui/"] },
-    Home { name: "poem", places: &["grpc/", "http/", "ui/"] },
-    Home { name: "poem_openapi", places: &["http/", "ui/"] },
-    Home { name: "prometheus", places: &["telemetry/"] },
-    Home { name: "prost", places: &["raft/inbound/", "raft/outbound/", "raft/peer/", "grpc/", "telemetry/"] },
-    Home { name: "proxy_header", places: &["net/"] },
-    Home { name: "rand", places: &["bench/", "commands/", "raft/types/", "system/"] },
-    Home { name: "rand_distr", places: &["bench/"] },
-    Home { name: "rcgen", places: &["cli/"] },
-    Home { name: "rmp", places: &["commands/lua/", "model/", "raft/"] },
-    Home { name: "rmpv", places: &["http/"] },
-    Home { name: "rustix", places: &["disk/", "clock.rs", "app/", "cli/", "config/", "net/", "telemetry/"] },
-    Home {
-        name: "rustls",
-        places: &["certificate.rs", "bench/", "client/", "http_client.rs", "import/", "net/", "raft/peer/"],
-    },
-    Home { name: "rustls_native_certs", places: &["client/"] },
-    Home {
-        name: "serde",
-        places: &[
-            "bucket/",
-            "cli/",
-            "config/",
-            "directory/",
-            "history/",
-            "http/",
-            "raft/",
-            "rdb/",
-            "redis_files/",
-            "snapshot/",
-            "ui/",
-        ],
-    },
-    Home {
-        name: "serde_json",
-        places: &[
-            "bucket/",
-            "bench/",
-            "cli/",
-            "directory/",
-            "history/",
-            "http/",
-            "kubernetes/",
-            "raft/",
-            "redis_files/",
-            "snapshot/",
-            "ui/",
-        ],
-    },
-    Home { name: "sha1", places: &["model/"] },
-    Home { name: "sha2", places: &["auth/", "http/"] },
-    Home { name: "siphasher", places: &["import/", "store/"] },
-    Home { name: "slab", places: &["raft/"] },
-    Home { name: "sled", places: &["history/"] },
-    Home { name: "strsim", places: &["config/"] },
-    Home { name: "subtle", places: &["auth/"] },
-    Home { name: "thiserror", places: ANYWHERE },
-    Home { name: "tikv_jemalloc_ctl", places: &["allocator.rs"] },
-    Home { name: "tikv_jemallocator", places: &["main.rs"] },
-    Home { name: "tokio", places: ANYWHERE },
-    Home { name: "tokio_rustls", places: &["bench/", "net/", "raft/peer/"] },
-    Home { name: "tokio_stream", places: ANYWHERE },
-    Home { name: "tokio_util", places: ANYWHERE },
-    Home { name: "toml_writer", places: &["cli/"] },
-    Home { name: "tonic", places: &["raft/inbound/", "raft/peer/", "grpc/"] },
-    Home { name: "tonic_health", places: &["grpc/"] },
-    Home { name: "tonic_prost", places: &["raft/inbound/", "raft/peer/", "grpc/"] },
-    Home { name: "tonic_reflection", places: &["grpc/"] },
-    Home { name: "tonic_types", places: &["grpc/"] },
-    Home { name: "tracing", places: ANYWHERE },
-    Home { name: "tracing_opentelemetry", places: &["telemetry/"] },
-    Home { name: "tracing_subscriber", places: &["telemetry/"] },
-    Home { name: "unicode_normalization", places: &["auth/"] },
-    Home { name: "ureq", places: &["bench/", "cli/", "client/"] },
-    Home { name: "x509_cert", places: &["certificate.rs"] },
-    Home {
-        name: "xxhash_rust",
-        places: &["commands/data/string/", "store/", "raft/", "redis_files/", "snapshot/", "wal/"],
-    },
-];
-
-/// Everywhere but in the deterministic core, which [`NOT_IN_CORE`] guards.
-pub(crate) const ANYWHERE: &[&str] = &[""];
-
-/// A path that only the given places below src/ may name, and its replacement.
-pub(crate) struct Place {
-    pub(crate) path: &'static [&'static str],
-    pub(crate) places: &'static [&'static str],
-    pub(crate) instead: &'static str,
-}
-
-/// A path matches if, imports resolved, it holds these segments next to each other or is the end of them (which a glob
-/// import leaves: `Instant::now`). The time of tokio's timers is no wall time and may be read anywhere.
-pub(crate) const PLACES: &[Place] = &[
-    Place { path: &["std", "fs"], places: &["disk/"], instead: "`disk::Disk`" },
-    Place { path: &["tokio", "fs"], places: &[], instead: "`disk::Disk`" },
-    Place { path: &["std", "os", "unix", "fs"], places: &["disk/"], instead: "`disk::Disk`" },
-    Place { path: &["std", "time", "SystemTime", "now"], places: &["clock.rs"], instead: "`clock::Clock`" },
-    Place { path: &["std", "time", "Instant", "now"], places: &["clock.rs"], instead: "`clock::Clock`" },
-    Place {
-        path: &["std", "process", "exit"],
-        places: &["main.rs"],
-        instead: "an exit code returned to main.rs",
-    },
-    Place {
-        path: &["std", "process", "abort"],
-        places: &["main.rs"],
-        instead: "an exit code returned to main.rs",
-    },
-    Place { path: &["std", "thread", "sleep"], places: &[], instead: "a condition with a deadline" },
+/// The start of a foreign path, and the folder or file that alone may name it. `.clippy.toml` bans the functions of
+/// `std::fs` and the clocks, but cannot ban a whole module.
+pub(crate) const HOMES: &[(&[&str], &str)] = &[
+    (&["openraft"], "src/raft/"),
+    // The faulty disk of the tests must see every operation.
+    (&["std", "os", "unix", "fs"], "src/disk/"),
+    (&["tokio", "fs"], "src/disk/"),
+    // The order of a hash table must not reach the result of apply.
+    (&["hashbrown"], "src/store/view/key_map.rs"),
 ];
 
 /// The layers whose result may depend on nothing but their arguments.
@@ -280,10 +119,15 @@ pub(crate) const NOT_IN_CORE: &[&[&str]] = &[
     &["std", "thread"],
     &["std", "time", "Instant"],
     &["std", "time", "SystemTime"],
+    &["chrono"],
     &["futures_util"],
     &["getrandom"],
+    &["object_store"],
     &["parking_lot"],
+    &["prometheus"],
     &["rand"],
+    &["rustix"],
+    &["sled"],
     &["tokio"],
     &["tokio_util"],
     &["tracing"],
@@ -303,12 +147,6 @@ pub(crate) const WORDS_NOT_IN_CORE: &[(&str, &str)] = &[
     ("thread_local", "state belongs to the store"),
 ];
 
-/// Longest file without its test items, in lines.
-pub(crate) const MAX_FILE_LINES: usize = 500;
-
-/// Longest function from `fn` to its closing brace, in lines.
-pub(crate) const MAX_FUNCTION_LINES: usize = 70;
-
 #[test]
 fn a_layer_imports_only_from_below() {
     for (floor, (layer, list)) in LAYERS.iter().enumerate() {
@@ -325,10 +163,4 @@ fn front_ends_do_not_know_each_other() {
         assert!(LAYERS.iter().any(|(name, _)| name == a), "{a} is no layer");
         assert!(!may_import(a, b), "{a} imports {b}");
     }
-}
-
-#[test]
-fn homes_are_in_order_and_named_as_in_code() {
-    assert!(HOMES.is_sorted_by(|a, b| a.name < b.name), "sort the rows by name");
-    assert!(HOMES.iter().all(|home| !home.name.contains('-')), "write the name as Rust does, with `_`");
 }

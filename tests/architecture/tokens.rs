@@ -92,25 +92,6 @@ fn brackets(delimiter: Delimiter) -> (&'static str, &'static str) {
     }
 }
 
-/// The text of a file with blanks for its literals: code and comments.
-pub(crate) fn without_literals(text: &str) -> String {
-    let mut rest = text.as_bytes().to_vec();
-    let mut streams: Vec<TokenStream> = text.parse().into_iter().collect();
-    while let Some(stream) = streams.pop() {
-        for tree in stream {
-            match tree {
-                TokenTree::Group(group) => streams.push(group.stream()),
-                TokenTree::Literal(literal) if !text[literal.span().byte_range()].starts_with('/') => {
-                    let bytes = rest[literal.span().byte_range()].iter_mut();
-                    bytes.filter(|byte| **byte != b'\n').for_each(|byte| *byte = b' ');
-                }
-                _ => {}
-            }
-        }
-    }
-    String::from_utf8(rest).expect("a literal begins and ends between characters")
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -134,12 +115,5 @@ mod tests {
         assert_eq!(tokens[0].text, "fn \"");
         assert!(tokens[2].is("::") && tokens[4].is(":"));
         assert_eq!((tokens[2].line, tokens[2].column), (1, 9));
-    }
-
-    #[test]
-    fn comments_outlive_literals() {
-        let text = "/// é a\nf!(\"b\nc\", { \"é\" }) // d \"e\"\n/* f */ /** g */ h";
-        let expected = "/// é a\nf!(  \n  , {      }) // d \"e\"\n/* f */ /** g */ h";
-        assert_eq!(without_literals(text), expected);
     }
 }

@@ -54,9 +54,6 @@ fn the_arguments_of_a_macro_count() {
         "fn f() { tracing::info!(x = %crate::a::B::c(), \"crate::d\"); assert!(y.z::<::e::F>(super::g::H)) }";
     assert_eq!(paths(text), ["tracing::info", "crate::a::B::c", "e::F", "super::g::H"]);
     assert_eq!(paths("macro_rules! m { ($a:ident) => { $crate::p::$a(Vec::<u8>::new()) } }"), ["crate::p"]);
-    let source = parse("m! {\n    fn a(b in c) {\n        { d() }\n    }\n    fn e() {}\n}");
-    let found: Vec<_> = source.functions.iter().map(|f| (f.name.as_str(), f.line, f.lines)).collect();
-    assert_eq!(found, [("a", 2, 3), ("e", 5, 1)]);
 }
 
 #[test]
@@ -73,13 +70,6 @@ fn inline_modules_are_remembered() {
 }
 
 #[test]
-fn functions_are_measured_to_their_closing_brace() {
-    let text = "fn a() {}\nfn b(x: [u8; 2])\nwhere\n    u8: Copy,\n{\n    { }\n}\ntrait T { fn c(); }\nconst D: fn(u8) = e;";
-    let measured: Vec<_> = parse(text).functions.into_iter().map(|f| (f.name, f.line, f.lines)).collect();
-    assert_eq!(measured, [("a".into(), 1, 1), ("b".into(), 2, 6)]);
-}
-
-#[test]
 fn test_items_are_told_apart() {
     let text = "fn a() { b::c() }\n#[cfg(test)]\n#[allow(x)]\nmod tests {\n    fn d() { e::f() }\n}\nfn g() { h::i() }\n\
                 #[test] fn j() { k::l() }\n#[tokio::test(x = 1)]\nasync fn m() { n::o() }\n#[cfg(test)] use p::q; fn r() { s::t() }";
@@ -87,9 +77,7 @@ fn test_items_are_told_apart() {
     let tests: Vec<_> = source.paths.iter().filter(|p| !p.test).map(|p| p.segments.join("::")).collect();
     assert_eq!(tests, ["b::c", "h::i", "s::t"]);
     assert!(source.uses[0].path.test);
-    assert_eq!(source.functions.iter().filter(|f| !f.test).count(), 3);
-    assert_eq!(source.lines_without_tests(), 11 - 5 - 1 - 2 - 1);
-    assert!(parse("//! x\n#![cfg(test)]\nfn a() {}").functions[0].test);
+    assert!(parse("//! x\n#![cfg(test)]\nfn a() { b::c() }").paths[0].test);
 }
 
 #[test]
