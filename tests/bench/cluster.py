@@ -9,7 +9,7 @@ import subprocess
 import tempfile
 import time
 
-from rig import Kvorum, Server, build_kvorum, built, free_port, http_connection, launcher, note, programs, row
+from rig import Kvorum, Server, build_kvorum, built, free_port, launcher, note, programs, row
 
 CLIENTS = 64
 
@@ -176,31 +176,6 @@ def compare(options, ours, theirs, work, mix, goal):
     row(f"three nodes: {what}, processor time of all nodes", f"{cpu[0]:.0f} us", f"{cpu[1]:.0f} us", cpu[0] / cpu[1], "reported", method)
 
 
-def mixed(options):
-    """Reads beside writes on three nodes, by the consistency of the reads, in turns with plain writes."""
-    loads = {
-        "durable writes": ["--mix", "set=100"],
-        "80 % reads, linearizable": ["--mix", "get=80,set=20"],
-        "80 % reads, lease": ["--mix", "get=80,set=20", "--consistency", "lease"],
-        "80 % reads, stale": ["--mix", "get=80,set=20", "--consistency", "stale"],
-    }
-    rates, costs = ({what: [] for what in loads} for _ in range(2))
-    with tempfile.TemporaryDirectory(dir=options.dir) as directory, kvorums(directory) as members:
-        begin_second_segment(members)
-        for _ in range(options.rounds):
-            for what, mix in loads.items():
-                before = sum(members.cpu_seconds())
-                command = [str(build_kvorum()), "bench", "--url", members.urls(), *mix, "--connections", str(CLIENTS)]
-                told = loaded([*command, "--keys", "100000", "--value-size", "64", "--duration", f"{options.seconds}s", "--json"])
-                costs[what].append((sum(members.cpu_seconds()) - before) / told["requests"] * 1e6)
-                rates[what].append(told["requests"] / options.seconds)
-    note(f"rates {rates}, processor time of all nodes a request in microseconds {costs}")
-    for what in loads:
-        method = f"{CLIENTS} clients over three nodes, values of 64 bytes, {options.rounds} x {options.seconds} s in turns, medians"
-        cost, goal = statistics.median(costs[what]), 45 if what == "durable writes" else 40
-        row(f"three nodes: {what}, processor time of all nodes at {statistics.median(rates[what]):.0f}/s", f"{cost:.0f} us", f"{goal} us", cost / goal, "<= 1.0", method)
-
-
 def synced(members):
     return [server.stats()["wal"]["syncs"] for server in members.servers]
 
@@ -213,38 +188,3 @@ def loopback_bytes():
 
 def written(members):
     return members.servers[0].stats()["raft"]["commit_index"]
-
-
-def failover_gaps(options):
-    """From the end of a leader that is killed to the first acknowledged write, `--kills` times."""
-    gaps = []
-    with tempfile.TemporaryDirectory(dir=options.dir) as directory, kvorums(directory) as members:
-        for _ in range(options.kills):
-            leader = members.servers[members.leader()]
-            others = [server for server in members.servers if server is not leader]
-            connection = http_connection(others[0])
-            connection.request("PUT", "/v1/kv/before", b"v")
-            connection.getresponse().read()
-            leader.process.stop()
-            killed = time.monotonic()
-            while True:
-                connection.request("PUT", "/v1/kv/after", b"v")
-                answer = connection.getresponse()
-                answer.read()
-                if answer.status < 300:
-                    break
-            gaps.append(time.monotonic() - killed)
-            connection.close()
-            leader.start()
-            time.sleep(1)
-    note(f"gaps {', '.join(f'{gap:.2f}' for gap in gaps)} s")
-    return gaps
-
-
-def failover(options):
-    """The worst and the median of these gaps."""
-    gaps = failover_gaps(options)
-    median, worst = statistics.median(gaps), max(gaps)
-    method = f"kill -9 of the leader, until a write on another node is acknowledged; {options.kills} times"
-    row("writes resume after the leader is killed: median", f"{median:.2f} s", "1 s", median / 1.0, "<= 1.0", method)
-    row("the same: worst", f"{worst:.2f} s", "1.5 s", worst / 1.5, "<= 1.0", method)

@@ -1,8 +1,6 @@
 """Servers, load and builds for compare.py."""
 
-import contextlib
 import http.client
-import http.server
 import json
 import pathlib
 import re
@@ -159,24 +157,6 @@ class Kvorum(Server):
     def is_ready(self):
         return self.call("GET", "/readyz")[0] == 200
 
-    def token_of_a_reader(self):
-        """Makes the first users, and returns the token of a read-only user."""
-
-        def ask(path, cookie, **document):
-            headers = {"Content-Type": "application/json", "Cookie": cookie}
-            with contextlib.closing(http_connection(self)) as connection:
-                connection.request("POST", path, json.dumps(document), headers)
-                answer = connection.getresponse()
-                text = answer.read()
-                if answer.status != 200:
-                    raise SystemExit(f"{path}: {answer.status} {text!r}")
-                return (answer.headers["Set-Cookie"] or "").split(";")[0], json.loads(text)
-
-        admin, _ = ask("/v1/auth/register", "", name="ada", password="correct horse")
-        ask("/v1/users", admin, name="bob", password="correct horse", role="reader")
-        bob, _ = ask("/v1/auth/login", "", name="bob", password="correct horse")
-        return ask("/v1/auth/tokens", bob, label="bench")[1]["token"]
-
     def stats(self):
         return json.loads(self.call("GET", "/v1/stats")[1])
 
@@ -208,10 +188,6 @@ class Kvorum(Server):
             return good
 
         fill(self.port, first, last, request, answered)
-
-
-def http_connection(server):
-    return http.client.HTTPConnection("127.0.0.1", server.port, timeout=START_TIMEOUT_S)
 
 
 class Redis(Server):
@@ -272,32 +248,6 @@ class BareHyper(Server):
     def is_ready(self):
         with socket.create_connection(("127.0.0.1", self.port)):
             return True
-
-
-class Receiver:
-    """Takes telemetry over HTTP until the end of the `with` block, and forgets it."""
-
-    def __enter__(self):
-        class Handler(http.server.BaseHTTPRequestHandler):
-            protocol_version = "HTTP/1.1"
-
-            def do_POST(self):
-                self.rfile.read(int(self.headers["Content-Length"]))
-                self.send_response(200)
-                self.send_header("Content-Length", "0")
-                self.end_headers()
-
-            def log_message(self, *_):
-                pass
-
-        self.server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
-        self.server.daemon_threads = True
-        self.url = f"http://127.0.0.1:{self.server.server_port}"
-        threading.Thread(target=self.server.serve_forever, daemon=True).start()
-        return self
-
-    def __exit__(self, *_):
-        self.server.shutdown()
 
 
 def resp(*words):

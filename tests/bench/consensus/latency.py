@@ -10,8 +10,8 @@ import time
 import delay
 import rig
 from cluster import Members, begin_second_segment
-from datatypes import DURABLE, VALUE, replicated_valkey, single, three
 from resp import KEYS, KvorumForRedisClients, port_of, with_options
+from servers import DURABLE, VALUE, replicated_valkey, single, three
 
 GET = ["GET", "key:__rand_int__"]
 SET = ["SET", "key:__rand_int__", VALUE]

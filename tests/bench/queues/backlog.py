@@ -17,8 +17,8 @@ from django.core.cache.backends.redis import RedisCache
 
 import project
 import rig
-from datatypes import single
 from resp import with_options
+from servers import single
 from workloads import APPLICATIONS, APPS, ProcessGroup
 
 MIB = 1 << 20
