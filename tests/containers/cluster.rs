@@ -161,12 +161,9 @@ impl Cluster {
         command
     }
 
-    /// Runs commands of the manual on this cluster, with its ports in place of the default ones.
+    /// Runs a script whose `docker compose` addresses this cluster.
     pub(crate) fn shell(&self, script: &str) -> Result<String, String> {
-        let script = script
-            .replace(":8090", ":$KVORUM_PROXY_HTTP_PORT")
-            .replace("-p 6390", "-p $KVORUM_PROXY_REDIS_PORT");
-        printed(self.program("bash").args(["-euo", "pipefail", "-c", &script]))
+        printed(self.program("bash").args(["-euo", "pipefail", "-c", script]))
     }
 
     /// Runs `docker compose` on this cluster.

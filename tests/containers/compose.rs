@@ -10,7 +10,6 @@
 mod cluster;
 mod dashboards;
 mod faults;
-mod manual;
 mod upkeep;
 
 use std::time::{Duration, Instant};

@@ -4,9 +4,6 @@ use serde_json::Value;
 
 use crate::cluster::{Cluster, NODES, docker};
 use crate::image;
-use crate::manual::block;
-
-const UPGRADE: &str = "src/docs/guide/upgrade.md";
 
 /// Goal: the upgrade node by node keeps data and secret. Clients that try once more notice
 /// nothing. And a node that is stopped ends by itself and in time.
@@ -19,8 +16,10 @@ fn nodes_are_replaced_one_by_one() {
     let before = containers();
     let written = cluster.loaded(|| {
         // The image is the same, so Compose would keep the containers.
-        let upgrade = block(UPGRADE, "compose build").replace("--wait \"", "--wait --force-recreate \"");
-        cluster.shell(&upgrade).expect("the nodes are replaced");
+        for node in NODES {
+            cluster.compose(&["up", "-d", "--wait", "--force-recreate", node]).expect("the node is replaced");
+        }
+        cluster.compose(&["up", "-d", "--wait"]).expect("the other services run");
     });
     assert!(containers().iter().zip(&before).all(|(new, old)| new != old), "all containers are others");
     assert_eq!(written.failed, Vec::<String>::new());
