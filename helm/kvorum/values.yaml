@@ -277,7 +277,7 @@ persistence:
     # @schema {"enum": ["Retain", "Delete"]}
     whenScaled: Retain
 
-# CPU and memory of a node. Memory must cover `store.maxBytes` plus as much again, but at least 128 and at most 448 MiB
+# CPU and memory of a node. Memory must cover `store.maxBytes` and the process: see the table in `src/docs/guide/size.md`
 resources:
   requests:
     cpu: 250m

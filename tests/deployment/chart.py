@@ -221,6 +221,26 @@ def check_refused():
                 yield f"{case['values']}: {error}"
 
 
+def check_sizes_of_the_guide():
+    """Each row of the guide's table of sizes renders, and gives the nodes that store and that memory."""
+    table = (ROOT / "src/docs/guide/size.md").read_text().split("## Choose the sizes")[1].split("\n## ")[0]
+    rows = [line.replace(" ", "").split("|")[1:3] for line in table.splitlines() if re.match(r"\| \d", line)]
+    if not rows:
+        yield "the guide has no table of sizes"
+    for data, memory in rows:
+        size = {"memory": memory.removesuffix("B")}
+        try:
+            objects = render({**SOUND, "store": {"maxBytes": data}, "resources": {"requests": size, "limits": size}})
+        except HelmError as error:
+            yield f"{data} in {memory}: {error}"
+            continue
+        store = tomllib.loads(objects["ConfigMap", "kvorum"]["data"]["store.toml"])
+        node = objects["StatefulSet", "kvorum"]["spec"]["template"]["spec"]["containers"][0]
+        wanted = int(data[:-3]) << {"MiB": 20, "GiB": 30}[data[-3:]]
+        if (store["max_bytes"], node["resources"]["limits"]) != (wanted, size):
+            yield f"{data} in {memory}: the nodes get {store} in {node['resources']}"
+
+
 def check_emptied_lists():
     """Helm reads `--set 'list={}'` as one empty string, which must count as no entry."""
     values = {**SOUND, "backup": {"enabled": True}, "httpRoute": {"enabled": True, "parentRefs": [{"name": "gateway"}]}}
@@ -320,6 +340,7 @@ def faults():
     yield from check_scaling()
     yield from check_generated_secrets()
     yield from check_refused()
+    yield from check_sizes_of_the_guide()
     yield from check_emptied_lists()
     yield from check_blank_values()
     yield from check_clients()

@@ -142,7 +142,7 @@ def check_size_warnings():
     """Goal: the notes name a request or a volume that is too small for the store, with the size that it needs."""
     large = {"store": {"maxBytes": "4GiB"}, "resources": {"limits": {"memory": "6Gi"}}}
     notes = online("install", **large)
-    assert "a full node takes 4544Mi" in notes and "takes up to 18Gi" in notes
+    assert "the keys alone take up to 4096Mi" in notes and "takes up to 18Gi" in notes
     large["resources"]["requests"] = {"memory": "6Gi"}
     for values in ({}, large | {"persistence": {"size": "18Gi"}}, large | {"persistence": {"size": "1Pi"}}):
         assert "WARNING" not in online("install", **values).split("NOTES:")[1]

@@ -103,28 +103,11 @@
 {{- if and (gt $rate 0) (lt $rate 65536) }}{{ fail "resharding.rate: set at least 64KiB, or 0 for no limit" }}{{ end -}}
 {{- end -}}
 
-{{/*
-Every node holds all keys of its shard. With too little memory all nodes are killed at the same time, and again when they read their logs.
-Beside its keys, a node needs memory for the side buffer of a snapshot, recent log entries, buffers for the other members,
-and the process itself. With default buffers that is 448Mi. A smaller store may take half of the limit, as in a node without
-`store.max_bytes`.
-*/}}
-{{- define "kvorum.memoryOverhead" -}}
-{{- $sideBuffer := dig "snapshot" "side_buffer_bytes" "256MiB" .Values.config -}}
-{{- $cache := dig "wal" "cache_bytes" "16MiB" .Values.config -}}
-{{- $beside := add (include "kvorum.bytes" $sideBuffer | int64) (include "kvorum.bytes" $cache | int64) (mul 176 1048576) -}}
-{{- $aboveDefault := sub $beside (mul 448 1048576) | max 0 -}}
-{{- max (include "kvorum.bytes" .Values.store.maxBytes | int64) (mul 128 1048576) | add $aboveDefault | min $beside -}}
-{{- end -}}
-
+{{/* Every node holds all keys of its shard. The node sizes its buffers for its container, and warns if the store leaves too little. */}}
 {{- define "kvorum.checkMemory" -}}
 {{- $limit := dig "limits" "memory" "" (.Values.resources | default dict) -}}
-{{- if $limit -}}
-{{- $beside := include "kvorum.memoryOverhead" . | int64 -}}
-{{- $needed := add (include "kvorum.bytes" .Values.store.maxBytes | int64) $beside -}}
-{{- if gt $needed (include "kvorum.bytes" $limit | int64) -}}
-{{- fail (printf "resources.limits.memory: set at least %dMi, which is store.maxBytes plus %dMi of overhead, or set a smaller store.maxBytes" (div (add $needed 1048575) 1048576) (div $beside 1048576)) -}}
-{{- end -}}
+{{- if and $limit (gt (include "kvorum.bytes" .Values.store.maxBytes | int64) (include "kvorum.bytes" $limit | int64)) -}}
+{{- fail (printf "store.maxBytes is %v, more than the %v of resources.limits.memory: raise that limit, or set a smaller store.maxBytes" .Values.store.maxBytes $limit) -}}
 {{- end -}}
 {{- end -}}
 
@@ -134,12 +117,11 @@ a third snapshot while that is written, and the undo window.
 */}}
 {{- define "kvorum.sizeWarnings" -}}
 {{- $store := include "kvorum.bytes" .Values.store.maxBytes | int64 -}}
-{{- $memory := add $store (include "kvorum.memoryOverhead" . | int64) -}}
 {{- $request := dig "requests" "memory" "" (.Values.resources | default dict) -}}
 {{- /* Kubernetes has further notations, which must not fail. */}}
 {{- $known := "^[0-9.]+([kKMGT]i?)?$" -}}
-{{- if and $store (regexMatch $known (toString $request)) (gt $memory (include "kvorum.bytes" $request | int64)) }}
-WARNING: resources.requests.memory is {{ $request }}, but a full node takes {{ div (add $memory 1048575) 1048576 }}Mi. Kubernetes may evict its pod.
+{{- if and $store (regexMatch $known (toString $request)) (gt $store (include "kvorum.bytes" $request | int64)) }}
+WARNING: resources.requests.memory is {{ $request }}, but the keys alone take up to {{ div (add $store 1048575) 1048576 }}Mi. Kubernetes may evict its pod.
 {{ end }}
 {{- if and $store .Values.persistence.enabled (regexMatch $known (toString .Values.persistence.size)) }}
 {{- $files := add (max (mul $store 3) 1073741824) $store }}

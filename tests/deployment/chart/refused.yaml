@@ -3,7 +3,7 @@
 - {values: {image: {tag: 0.5.0}}, says: "image.tag is 0.5.0, but this chart needs Kvorum 0.6 or later: set a newer tag"}
 - {values: {replicaCount: 2}, says: "replicaCount is 2: set an odd number"}
 - {values: {replicaCount: -1}, says: "replicaCount is -1: set an odd number"}
-- {values: {resources: {limits: {memory: 512Mi}}}, says: "resources.limits.memory: set at least 960Mi"}
+- {values: {resources: {limits: {memory: 511Mi}}}, says: "store.maxBytes is 512MiB, more than the 511Mi of"}
 - {values: {store: {maxBytes: 2GiB}}, says: "set a smaller store.maxBytes"}
 - {values: {store: {maxBytes: much}}, says: "much is not a valid size: use a value such as 512MiB"}
 - {values: {clusterSecret: {generate: true}}, says: "set either existingSecret or generate, not both"}
@@ -48,7 +48,6 @@
 - {values: {store: {redeliverPops: maybe}}, says: "/store/redeliverPops"}
 - {values: {config: {store: {eviction: lru}}}, says: "config.store.eviction: the chart sets"}
 - {values: {config: {store: {eviction_rules: last collections}}}, says: "config.store.eviction_rules: the chart sets"}
-- {values: {store: {maxBytes: 129MiB}, resources: {limits: {memory: 256Mi}}}, says: "set at least 258Mi"}
 - {values: {auth: {password: long enough}}, says: "auth: set either existingSecret or password, not both"}
 - {values: {auth: {users: {admin: {existingSecret: a}}}}, says: "auth.users.admin is the admin"}
 - {values: {auth: {enabled: false, users: {app: {}}}}, says: "auth.users: set auth.enabled=true"}
