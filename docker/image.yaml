@@ -8,6 +8,9 @@ services:
     build: &build
       context: ..
       dockerfile: docker/Dockerfile
+      # Both profiles build the same tag, so a change of this variable needs `docker compose build`.
+      args:
+        PROFILE: ${KVORUM_PROFILE:-release}
 
   # Compose takes a local image, or else pulls it, or else builds it.
   named-image:

@@ -36,6 +36,18 @@ def check_built():
         assert (ROOT / build["context"] / build["dockerfile"]).samefile(ROOT / "docker/Dockerfile")
 
 
+def check_profile():
+    """Goal: the README's variable selects the profile of the build, and reaches no container."""
+    assert "\nKVORUM_PROFILE=quick docker compose build\n" in (ROOT / "README.md").read_text()
+    release = services("compose.yaml")
+    assert release["secret"]["build"]["args"] == {"PROFILE": "release"}
+    assert services("compose.yaml", KVORUM_PROFILE="") == release
+    quick = services("compose.yaml", KVORUM_PROFILE="quick")
+    assert quick["secret"]["build"]["args"] == {"PROFILE": "quick"}
+    quick["secret"]["build"]["args"]["PROFILE"] = "release"
+    assert quick == release
+
+
 def check_pulled():
     """Goal: a node's start pulls the named image if it is missing. `docker compose build` still builds it."""
     found = services("compose.yaml", "docker/tls.yaml", KVORUM_IMAGE=IMAGE)
@@ -73,7 +85,7 @@ def check_examples():
 
 CHECKS = {
     "chart": [check_repository, check_examples],
-    "compose": [check_built, check_pulled, check_in_place_of_redis],
+    "compose": [check_built, check_profile, check_pulled, check_in_place_of_redis],
 }
 
 if __name__ == "__main__":
