@@ -20,18 +20,9 @@ pub struct Config {
     pub deadline: Duration,
 }
 
-impl Default for Config {
-    fn default() -> Config {
-        Config { drain: Duration::from_millis(500), deadline: Duration::from_secs(25) }
-    }
-}
-
 impl Config {
     /// Checks the settings.
     pub(crate) fn validate(&self) -> Result<(), String> {
-        if self.deadline < Duration::from_millis(100) {
-            return Err("shutdown.deadline_ms must be at least 100".to_owned());
-        }
         if self.drain >= self.deadline {
             return Err("shutdown.drain_ms must be less than shutdown.deadline_ms".to_owned());
         }

@@ -31,10 +31,11 @@ pub(crate) fn check(loaded: &Loaded) -> Result<(), Rejection> {
     let disk: Arc<dyn Disk> = Arc::new(Real);
     raft::check_files(&disk, &config.peer, None)?;
     if let Some(restore) = &config.restore_from {
-        check_restore(restore, config.restore_shard.map(ShardId))?;
+        check_restore(restore, config.cluster.restore_shard.map(ShardId))?;
     }
     if let Some(schedule) = &config.backup {
-        let is_first_shard = config.restore_shard.map(ShardId).is_none_or(|shard| shard == ShardId::FIRST);
+        let is_first_shard =
+            config.cluster.restore_shard.map(ShardId).is_none_or(|shard| shard == ShardId::FIRST);
         let original = raft::original_cluster(&disk, &config.data_dir).filter(|_| is_first_shard);
         schedule
             .check(original)
@@ -48,12 +49,12 @@ pub(crate) fn check(loaded: &Loaded) -> Result<(), Rejection> {
     if let Some(admin) = FirstAdmin::configured(config) {
         admin.password().map_err(|reason| (admin.source(), reason))?;
     }
-    if let Some(directory) = &config.users_dir {
+    if let Some(directory) = &config.auth.users_dir {
         let read = read_users(&Real, directory)
             .and_then(|users| users.into_values().try_for_each(|user| user.map(drop)));
         read.map_err(|reason| ("auth.users_dir", reason))?;
     }
-    if let Some(path) = &config.settings_file {
+    if let Some(path) = &config.cluster.settings_file {
         let parsed = read_settings(path).and_then(|bytes| SettingsFile::parse(path, &bytes));
         parsed.map_err(|reason| ("cluster.settings_file", reason))?;
     }

@@ -27,9 +27,9 @@ pub(super) struct FirstAdmin {
 
 impl FirstAdmin {
     pub(super) fn configured(config: &Config) -> Option<FirstAdmin> {
-        let file = config.admin_password_file.clone();
+        let file = config.auth.admin_password_file.clone();
         (file.is_some() || !variable().is_empty())
-            .then(|| FirstAdmin { name: config.admin_name.clone(), file })
+            .then(|| FirstAdmin { name: config.auth.admin_name.clone(), file })
     }
 
     pub(super) fn source(&self) -> &'static str {

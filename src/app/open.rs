@@ -54,7 +54,7 @@ pub(super) async fn open(mut setup: Setup) -> Result<Opened, Error> {
     }
     let Some(server) = setup.redis.clone() else {
         let is_new = is_first_start(&setup);
-        if let Some(path) = setup.config.settings_file.as_ref().filter(|_| is_new) {
+        if let Some(path) = setup.config.cluster.settings_file.as_ref().filter(|_| is_new) {
             await_valid_settings(path).await;
         }
         let followed = blocking(&setup, |setup| Ok(last_record(setup))).await?;
@@ -117,7 +117,7 @@ fn start(setup @ Setup { config, .. }: &Setup, server: &RedisServer) -> Start {
         has_login: server.needs_login() || config.service.accounts.required,
         // A restore from the cluster's own backups is permanent and guards against a lost volume, so the files take precedence.
         has_backup: config.restore_from.as_ref().is_some_and(|restore| restore.motive == Motive::Request),
-        level: config.max_level,
+        level: config.cluster.max_level,
         registry: config.registry.clone(),
         is_cluster_mode: config.resp.cluster_mode,
         due_limits: due_limits(setup, &server.assignments),
@@ -142,11 +142,11 @@ async fn open_node(setup: &Setup, seed: Option<Restore>) -> Result<Node, OpenErr
             wal_keep_bytes: config.wal_keep_bytes,
             snapshot: config.snapshot,
             peer: config.peer.clone(),
-            max_level: config.max_level,
-            state_hash_every: config.state_hash_every,
+            max_level: config.cluster.max_level,
+            state_hash_every: config.cluster.state_hash_every,
             seed: config.seed,
             restore_from,
-            restore_shard: config.restore_shard,
+            restore_shard: config.cluster.restore_shard,
             restored_admin: setup.restored_admin.clone(),
             policy: Some(config.policy),
             registry: config.registry.clone(),

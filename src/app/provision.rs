@@ -57,7 +57,7 @@ impl Provision {
         }
         let followed = Followed::new(opened);
         let store = StoreChanges::new(opened, kv);
-        let has_new_users = is_new && config.users_dir.is_some();
+        let has_new_users = is_new && config.auth.users_dir.is_some();
         gate.set_preparing(redis.is_some() || followed.is_some() || store.is_due() || has_new_users);
         Provision {
             admin,
@@ -65,7 +65,7 @@ impl Provision {
             store,
             seeds: if config.peer.listen.is_some() { config.registry.clone() } else { Vec::new() },
             followed,
-            users_dir: config.users_dir.clone(),
+            users_dir: config.auth.users_dir.clone(),
             applied: BTreeMap::new(),
             errors: BTreeSet::new(),
             is_new,

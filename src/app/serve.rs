@@ -132,7 +132,7 @@ async fn run(loaded: Loaded, reread: Reread, setup: &Setup, raft: Handle) -> Res
     let exporter = export(config, &gate, node)?;
     gate.show_deployment(&config.deployment);
     tasks.spawn("memory", MemorySampler::start(&gate, node, setup).run(tasks.stopped()));
-    let user = kv.door().must_log_in.then_some(config.admin_name.as_str());
+    let user = kv.door().must_log_in.then_some(config.auth.admin_name.as_str());
     gate.open(kv);
     gate.share_stats();
     if let Some(port) = cluster_port {

@@ -85,7 +85,7 @@ impl StoreChanges {
 
 /// The values that no other source governs. A settings file governs all, and `redis-server` has most among its flags.
 fn followed_values(Setup { store, config, redis, .. }: &Setup) -> StoreValues {
-    if config.settings_file.is_some() {
+    if config.cluster.settings_file.is_some() {
         return StoreValues::default();
     }
     let flags = record(redis.iter().flat_map(|redis| &redis.assignments));

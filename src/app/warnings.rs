@@ -133,7 +133,7 @@ fn report_limits(Setup { config, sizing, .. }: &Setup, node: &Node) {
     let Some(limit) = sizing.container_bytes else { return };
     let most = sizing.advised_store_bytes();
     // The limit of a settings file comes with the quorum.
-    if store.max_bytes == 0 && config.settings_file.is_none() {
+    if store.max_bytes == 0 && config.cluster.settings_file.is_none() {
         tracing::warn!(
             limit_bytes = limit,
             "memory is limited by a control group, and store.max_bytes is not set"

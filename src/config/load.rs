@@ -1,17 +1,17 @@
 //! Reads the sources in the order of their precedence, and remembers the source of each setting.
 
-use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
-use config::{Config as Layers, ConfigError, File, FileFormat, Source, Value, ValueKind};
+use config::{ConfigError, File, FileFormat, Source, Value, ValueKind};
 
 use super::error::Error;
-use super::keys::{KEYS, Key};
+use super::keys::Key;
 use super::nearest::nearest;
 use super::origin::Origin;
-use super::raw::Raw;
+use super::read::Given;
 use super::settings::Config;
+use super::table::KEYS;
 use crate::disk::Disk;
 use crate::text::{self, redact};
 
@@ -105,7 +105,7 @@ pub(super) fn is_bundled(origin: &Origin) -> bool {
     matches!(origin, Origin::Environment(name) if name == "KVORUM_REDELIVER_PREFIXES")
 }
 
-fn defaults() -> BTreeMap<&'static str, (Value, Origin)> {
+fn defaults() -> Given {
     KEYS.iter().map(|key| (key.name, (Value::from(key.default), Origin::Default))).collect()
 }
 
@@ -146,45 +146,14 @@ fn look_alike(reason: &str, text: &str) -> Option<&'static str> {
     })
 }
 
-fn raw(in_force: &BTreeMap<&'static str, (Value, Origin)>) -> Result<Raw, Error> {
-    let mut layers = Layers::builder();
-    for (name, (value, _)) in in_force {
-        layers =
-            layers.set_override(*name, value.clone()).map_err(|error| Error::Invalid(error.to_string()))?;
-    }
-    layers.build().and_then(Layers::try_deserialize).map_err(|error| bad_value(&error, in_force))
-}
-
-fn parse(
-    in_force: &BTreeMap<&'static str, (Value, Origin)>,
-    variables: &[(OsString, OsString)],
-) -> Result<Config, Error> {
-    Config::from_raw(&raw(in_force)?, variables).map_err(|invalid| match invalid.key {
+fn parse(in_force: &Given, variables: &[(OsString, OsString)]) -> Result<Config, Error> {
+    Config::read(in_force, variables).map_err(|invalid| match invalid.key {
         Some(key) => {
             let origin = in_force.get(key).map_or(Origin::Default, |(_, origin)| origin.clone());
             Error::BadValue { key: key.to_owned(), origin, reason: redact(&invalid.reason) }
         }
         None => Error::Invalid(redact(&invalid.reason)),
     })
-}
-
-/// The error for a value that the config crate refuses, with the key and its source.
-fn bad_value(error: &ConfigError, in_force: &BTreeMap<&'static str, (Value, Origin)>) -> Error {
-    let (key, reason) = match error {
-        ConfigError::Type { unexpected, expected, key, .. } => {
-            (key, format!("{unexpected} is not {expected}"))
-        }
-        ConfigError::At { error, key, .. } => (key, error.to_string()),
-        other => (&None, other.to_string()),
-    };
-    let reason = redact(&reason);
-    // The key of a list item ends with its index.
-    match key.as_deref().and_then(|key| key.split('[').next()).and_then(|key| in_force.get_key_value(key)) {
-        Some((key, (_, origin))) => {
-            Error::BadValue { key: (*key).to_owned(), origin: origin.clone(), reason }
-        }
-        None => Error::Invalid(reason),
-    }
 }
 
 fn from_file(path: &Path, disk: &dyn Disk) -> Result<Vec<Found>, Error> {

@@ -1,6 +1,7 @@
 //! Finds the setting that a misspelt name means.
 
-use super::keys::{KEYS, Key};
+use super::keys::Key;
+use super::table::KEYS;
 use crate::model::SETTINGS;
 
 /// The setting whose name is most like `name`, if one is like it at all.

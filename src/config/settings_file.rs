@@ -8,11 +8,9 @@
 
 use std::path::Path;
 
-use serde::de::DeserializeSeed;
-
 use super::load::from_toml;
-use super::store::{ValueOf, setting_of};
-use super::strict::{switch, whole};
+use super::read::{number, switch};
+use super::store::{setting_of, value_of};
 use crate::model::{Assignment, SettingType, SettingValue};
 use crate::text::redact;
 
@@ -33,10 +31,10 @@ impl SettingsFile {
         for (name, value, _) in from_toml(path, bytes).map_err(|error| error.to_string())? {
             let key = name.strip_prefix("store.").unwrap_or(&name);
             let read = match (key, setting_of(key)) {
-                ("keep_keys", _) => switch(value).map(|is_on| file.keep_keys = is_on),
-                ("shards", _) => whole(value).map(|shards| file.shards = shards),
+                ("keep_keys", _) => switch(&value).map(|is_on| file.keep_keys = is_on),
+                ("shards", _) => number(&value, ..).map(|shards| file.shards = shards),
                 (_, Some(setting)) => {
-                    ValueOf(setting).deserialize(value).map(|value| file.assignments.push((setting, value)))
+                    value_of(setting, &value).map(|value| file.assignments.push((setting, value)))
                 }
                 (_, None) => return Err(format!("{}: unknown key `{}`", path.display(), redact(&name))),
             };

@@ -1,12 +1,9 @@
 //! The section `store`: the cluster settings in the configuration, read by the rows of their table.
 
-use std::fmt;
+use config::Value;
 
-use serde::de::{DeserializeSeed, Error, MapAccess, Visitor};
-use serde::{Deserialize, Deserializer};
-
-use super::size::Size;
-use super::strict::{list, whole};
+use super::error::Invalid;
+use super::read::{self, Given, Read};
 use crate::model::{
     EvictionRules, Notifications, Policy, Prefixes, RegistryChange, SETTINGS, Setting, SettingType,
     SettingValue, Settings, SettingsChange,
@@ -20,31 +17,12 @@ pub(super) struct Store {
     pub(super) registry: Vec<RegistryChange>,
 }
 
-impl<'de> Deserialize<'de> for Store {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Store, D::Error> {
-        deserializer.deserialize_map(StoreVisitor)
-    }
-}
-
-struct StoreVisitor;
-
-impl<'de> Visitor<'de> for StoreVisitor {
-    type Value = Store;
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a section")
-    }
-
-    fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Store, A::Error> {
+impl Store {
+    pub(super) fn read(given: &Given, rules: EvictionRules) -> Result<Store, Invalid> {
         let mut assignments = Vec::new();
-        let mut rules = EvictionRules::default();
-        while let Some(name) = map.next_key::<String>()? {
-            if name == "eviction_rules" {
-                rules = map.next_value::<Rules>()?.0;
-                continue;
-            }
-            let setting = setting_of(&name).ok_or_else(|| Error::unknown_field(&name, &[]))?;
-            assignments.push((setting, map.next_value_seed(ValueOf(setting))?));
+        for setting in SETTINGS {
+            let Some(seed) = setting.seed else { continue };
+            assignments.push((setting, read::at(seed.key, value_of(setting, &given[seed.key].0))?));
         }
         let (change, policy) = SettingsChange::of(&assignments);
         let settings = change.applied_to(Settings::default());
@@ -70,42 +48,25 @@ pub(super) fn setting_of(name: &str) -> Option<&'static Setting> {
     SETTINGS.iter().find(|setting| setting.seed.is_some_and(|seed| seed.key == key))
 }
 
-struct Rules(EvictionRules);
-
-impl<'de> Deserialize<'de> for Rules {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Rules, D::Error> {
-        EvictionRules::parse(&list(deserializer)?).map(Rules).map_err(Error::custom)
-    }
-}
-
-pub(super) struct ValueOf(pub(super) &'static Setting);
-
-impl<'de> DeserializeSeed<'de> for ValueOf {
-    type Value = SettingValue;
-
-    fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<SettingValue, D::Error> {
-        let value = match self.0.kind {
-            SettingType::Size => SettingValue::Number(Size::deserialize(deserializer)?.0.into()),
-            SettingType::Integer => SettingValue::Number(whole(deserializer)?.into()),
-            SettingType::Policy => SettingValue::Policy(
-                Policy::parse(&String::deserialize(deserializer)?).map_err(Error::custom)?,
-            ),
-            SettingType::Switch => match String::deserialize(deserializer)?.to_lowercase().as_str() {
-                "" if self.0.seed.is_some_and(|seed| seed.default.is_empty()) => SettingValue::Unset,
-                // The words of CONFIG SET work too.
-                "true" | "yes" => SettingValue::Switch(true),
-                "false" | "no" => SettingValue::Switch(false),
-                _ => return Err(Error::custom("expected true or false")),
-            },
-            SettingType::Prefixes => SettingValue::Prefixes(
-                Prefixes::parse(list(deserializer)?.as_bytes()).map_err(Error::custom)?,
-            ),
-            SettingType::Events => {
-                let events = Notifications::parse(String::deserialize(deserializer)?.as_bytes());
-                SettingValue::Events(events.ok_or_else(|| Error::custom("unknown class of events"))?)
-            }
-        };
-        self.0.check(&value).map_err(Error::custom)?;
-        Ok(value)
-    }
+pub(super) fn value_of(setting: &Setting, value: &Value) -> Read<SettingValue> {
+    let value = match setting.kind {
+        SettingType::Size => SettingValue::Number(read::size(value, ..)?.into()),
+        SettingType::Integer => SettingValue::Number(read::number(value, ..)?.into()),
+        SettingType::Policy => SettingValue::Policy(read::parsed(value, Policy::parse)?),
+        SettingType::Switch => match read::text(value)?.to_lowercase().as_str() {
+            "" if setting.seed.is_some_and(|seed| seed.default.is_empty()) => SettingValue::Unset,
+            // The words of CONFIG SET work too.
+            "true" | "yes" => SettingValue::Switch(true),
+            "false" | "no" => SettingValue::Switch(false),
+            _ => return Err("expected true or false".to_owned()),
+        },
+        SettingType::Prefixes => {
+            SettingValue::Prefixes(read::list(value, |list| Prefixes::parse(list.as_bytes()))?)
+        }
+        SettingType::Events => SettingValue::Events(
+            Notifications::parse(read::text(value)?.as_bytes()).ok_or("unknown class of events")?,
+        ),
+    };
+    setting.check(&value)?;
+    Ok(value)
 }

@@ -1,11 +1,10 @@
 //! [`StoreValues`]: the part of the section `store` that a user has given. Only that can change a running cluster.
 
 use config::Value;
-use serde::de::DeserializeSeed;
 
 use super::load::Loaded;
 use super::origin::Origin;
-use super::store::ValueOf;
+use super::store::value_of;
 use crate::model::{Assignment, SETTINGS, Setting, SettingValue, Storage};
 
 /// The values of the section that a file, a variable or a flag gives.
@@ -30,8 +29,7 @@ impl StoreValues {
                 }
                 _ => given(setting.seed?.key),
             };
-            let value =
-                ValueOf(setting).deserialize(Value::from(text?)).expect("`load` has read the same value");
+            let value = value_of(setting, &Value::from(text?)).expect("`load` has read the same value");
             (value != SettingValue::Unset).then_some((setting, value))
         };
         StoreValues {

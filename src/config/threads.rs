@@ -2,9 +2,6 @@
 
 use std::num::NonZeroUsize;
 
-/// Most threads of a runtime.
-const MAX_THREADS: usize = 1_024;
-
 /// Up to this many cores, each runtime has one thread by default. Several threads of a runtime on so few cores
 /// mostly wake each other.
 const FEW_CORES: usize = 2;
@@ -41,14 +38,6 @@ impl Threads {
     /// heartbeats.
     pub(crate) fn raft_on(&self, cores: usize) -> usize {
         self.raft.map_or((cores / 2).clamp(1, MAX_CHOSEN_RAFT_THREADS), NonZeroUsize::get)
-    }
-}
-
-/// Reads a number of threads; 0 leaves the choice to the process.
-pub(super) fn parse(threads: u64) -> Result<Option<NonZeroUsize>, String> {
-    match usize::try_from(threads) {
-        Ok(threads) if threads <= MAX_THREADS => Ok(NonZeroUsize::new(threads)),
-        _ => Err(format!("must be at most {MAX_THREADS} threads")),
     }
 }
 

@@ -66,6 +66,10 @@ impl ProxyProtocol {
         Ok(peers)
     }
 
+    pub(crate) fn is_empty(&self) -> bool {
+        self.networks.is_empty() && self.names.is_empty()
+    }
+
     /// Keeps the addresses of the names current until `stopped` ends.
     pub(crate) async fn resolve(self, stopped: impl Future<Output = ()>) {
         let follow = async |name: &String| -> () {

@@ -30,9 +30,6 @@ impl Default for Config {
 impl Config {
     /// Says what is wrong with the settings, if anything.
     pub(crate) fn validate(&self) -> Result<(), String> {
-        if self.heartbeat_ms == 0 {
-            return Err("raft.heartbeat_ms must be at least 1".into());
-        }
         if self.election_min_ms < 2 * self.heartbeat_ms {
             return Err("raft.election_min_ms must be at least twice raft.heartbeat_ms".into());
         }
@@ -108,9 +105,6 @@ impl PeerConfig {
         if self.seeds.len() as u64 > FOUNDERS_MAX {
             return Err(("cluster.seeds", format!("at most {FOUNDERS_MAX} seeds are allowed")));
         }
-        if let Some(advertise) = &self.advertise {
-            check_address(advertise).map_err(|what| ("peer.advertise", format!("{advertise} {what}")))?;
-        }
         let Some(listen) = self.listen else {
             return match self.seeds.is_empty() && !self.learner {
                 true => Ok(()),
@@ -165,22 +159,6 @@ impl Default for SnapshotConfig {
             every_entries: MAX_EVERY_ENTRIES,
             every_s: 3_600,
             side_buffer_bytes: MAX_SIDE_BUFFER_BYTES,
-        }
-    }
-}
-
-impl SnapshotConfig {
-    /// Says what is wrong with the settings, if anything.
-    pub(crate) fn validate(&self) -> Result<(), String> {
-        let named = [
-            ("snapshot.every_bytes", self.every_bytes),
-            ("snapshot.every_entries", self.every_entries),
-            ("snapshot.every_s", self.every_s),
-            ("snapshot.side_buffer_bytes", self.side_buffer_bytes),
-        ];
-        match named.into_iter().find(|(_, value)| *value == 0) {
-            Some((name, _)) => Err(format!("{name} must be at least 1")),
-            None => Ok(()),
         }
     }
 }

@@ -26,7 +26,6 @@ impl Default for Config {
     fn default() -> Config {
         Config {
             request_timeout: Duration::from_secs(5),
-            // go-redis sends a command again after three seconds without a reply.
             quorum_timeout: Duration::from_millis(2_500),
             drain: Duration::from_millis(500),
             accounts: AccountsConfig::default(),

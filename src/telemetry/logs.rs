@@ -33,12 +33,6 @@ pub enum Format {
     Json,
 }
 
-impl Default for Config {
-    fn default() -> Config {
-        Config { level: "info".to_owned(), format: Format::Text }
-    }
-}
-
 impl FromStr for Format {
     type Err = String;
 

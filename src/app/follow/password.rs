@@ -21,7 +21,7 @@ pub(super) struct FollowedPassword {
 
 impl FollowedPassword {
     pub(super) fn new(Setup { config, .. }: &Setup) -> Option<FollowedPassword> {
-        let admin = FirstAdmin::configured(config).filter(|_| config.follows_admin_password)?;
+        let admin = FirstAdmin::configured(config).filter(|_| config.auth.follow_admin_password)?;
         Some(FollowedPassword { admin, known: None })
     }
 

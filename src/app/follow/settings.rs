@@ -50,7 +50,7 @@ pub(super) struct FollowedSettings {
 
 impl FollowedSettings {
     pub(super) fn new(opened: &Opened) -> Option<FollowedSettings> {
-        let path = opened.setup.config.settings_file.clone()?;
+        let path = opened.setup.config.cluster.settings_file.clone()?;
         let is_empty = opened.is_founder() && opened.node.store_status().keys == 0;
         Some(FollowedSettings {
             node: opened.node.clone(),

@@ -40,17 +40,6 @@ impl Default for ScriptConfig {
 }
 
 impl ScriptConfig {
-    /// Checks the settings. The error names the wrong one.
-    pub(crate) fn validate(&self) -> Result<(), String> {
-        if !(Duration::from_millis(10)..=MAX_TIME).contains(&self.max_time) {
-            return Err("scripts.max_time_ms must be from 10 to 3600000".to_owned());
-        }
-        if !(4 << 20..=1 << 30).contains(&self.max_memory_bytes) {
-            return Err("scripts.max_memory_bytes must be from 4MiB to 1GiB".to_owned());
-        }
-        Ok(())
-    }
-
     /// These settings with the time limit of CONFIG SET, if there is one. As in Redis, 0 asks for no limit.
     pub(crate) fn with_millis(self, millis: Option<i64>) -> ScriptLimits {
         let max_time = match millis {

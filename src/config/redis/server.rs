@@ -141,7 +141,7 @@ impl RedisServer {
             server.read_threads(&given);
         }
         let loaded = server.load(sources, disk)?;
-        if loaded.config.settings_file.is_some() || loaded.config.follows_admin_password {
+        if loaded.config.cluster.settings_file.is_some() || loaded.config.auth.follow_admin_password {
             return Err(Error::Invalid(FOLLOWS_FLAGS.to_owned()));
         }
         server.follow(&loaded)?;

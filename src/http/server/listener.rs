@@ -8,7 +8,7 @@
 use std::convert::Infallible;
 use std::future::Future;
 use std::io;
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::SocketAddr;
 use std::ops::RangeInclusive;
 use std::pin::pin;
 use std::sync::Arc;
@@ -87,41 +87,7 @@ pub struct Config {
     pub tls: Option<TlsFiles>,
 }
 
-impl Default for Config {
-    fn default() -> Config {
-        Config {
-            listen: SocketAddr::from((Ipv4Addr::LOCALHOST, 8080)),
-            hosts: Hosts::default(),
-            proxies: Proxies::default(),
-            ops_listen: Some(SocketAddr::from((Ipv4Addr::LOCALHOST, 9100))),
-            default_consistency: Consistency::Linearizable,
-            max_connections: 10_000,
-            header_timeout: Duration::from_secs(10),
-            body_timeout: Duration::from_secs(10),
-            idle_timeout: Duration::from_secs(60),
-            tls: None,
-        }
-    }
-}
-
 impl Config {
-    /// Checks the settings. The error names the wrong one.
-    pub(crate) fn validate(&self) -> Result<(), String> {
-        if !(1..=1_000_000).contains(&self.max_connections) {
-            return Err("http.max_connections must be from 1 to 1000000".to_owned());
-        }
-        let timeouts = [
-            ("header_timeout_ms", self.header_timeout),
-            ("body_timeout_ms", self.body_timeout),
-            ("idle_timeout_ms", self.idle_timeout),
-        ];
-        let range = Duration::from_millis(10)..=Duration::from_secs(3_600);
-        match timeouts.iter().find(|(_, timeout)| !range.contains(timeout)) {
-            Some((name, _)) => Err(format!("http.{name} must be from 10 to 3600000")),
-            None => Ok(()),
-        }
-    }
-
     /// The limits of connections.
     pub(super) fn limits(&self) -> Limits {
         let (head, idle) = (self.header_timeout, self.idle_timeout);

@@ -117,16 +117,6 @@ impl Config {
                 return Err(format!("{key} must be an address that clients can connect to, not {address}"));
             }
         }
-        if !(1..=1_000_000).contains(&self.max_connections) {
-            return Err("resp.max_connections must be from 1 to 1000000".to_owned());
-        }
-        let range = Duration::from_millis(10)..=Duration::from_secs(86_400);
-        if !range.contains(&self.send_timeout) {
-            return Err("resp.send_timeout_ms must be from 10 to 86400000".to_owned());
-        }
-        if self.idle_timeout.is_some_and(|timeout| !range.contains(&timeout)) {
-            return Err("resp.idle_timeout_ms must be from 10 to 86400000, or 0 to disable it".to_owned());
-        }
         Ok(())
     }
 

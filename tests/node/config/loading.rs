@@ -7,7 +7,7 @@ use std::time::Duration;
 use kvorum::config::{Error, KEYS, Loaded, Origin, Sources, load};
 use kvorum::disk::Real;
 use kvorum::model::{Eviction, Settings};
-use kvorum::{http, raft, service, shutdown, telemetry, wal};
+use kvorum::{raft, service, wal};
 
 fn file(directory: &Path, text: &str) -> PathBuf {
     let path = directory.join("kvorum.toml");
@@ -40,7 +40,6 @@ fn refused(loaded: Result<Loaded, Error>, words: &[&str]) {
 #[test]
 fn defaults_are_those_of_the_layers() {
     let config = load(&Sources::default(), &Real).expect("the defaults are valid").config;
-    assert_eq!(config.http, http::Config::default());
     assert_eq!(config.service, service::Config::default());
     assert_eq!(config.data_dir, Path::new("./data"));
     assert_eq!(
@@ -53,9 +52,7 @@ fn defaults_are_those_of_the_layers() {
     assert_eq!(config.raft, raft::Config::default());
     assert_eq!(config.peer, raft::PeerConfig::default());
     assert_eq!(config.lifecycle_wait, Duration::from_secs(30));
-    assert_eq!(config.shutdown, shutdown::Config::default());
-    assert_eq!(config.telemetry, telemetry::Config::default());
-    assert!(!config.allow_anonymous);
+    assert_eq!(config.scripts, Default::default());
 }
 
 /// Goal: file below environment below flags, each key on its own, and each setting knows where it stood.
@@ -259,6 +256,7 @@ fn bad_values() {
         ("shutdown.drain_ms", "99999", "deadline_ms"),
         ("log.level", "inof", "info"),
         ("log.format", "xml", "json"),
+        ("auth.registered_role", "admin", "expected reader or editor"),
         ("auth.allow_anonymous", "maybe", "boolean"),
     ] {
         refused(one(key, value), &[word]);
@@ -269,6 +267,25 @@ fn bad_values() {
         load(&Sources { file: Some("/nowhere/x.toml".into()), ..Sources::default() }, &Real),
         &["/nowhere/x.toml"],
     );
+}
+
+/// Goal: a range includes both its ends, and the error beyond them names the key, its source and the range.
+#[test]
+fn ranges_include_their_ends() {
+    for (name, least, most, range) in [
+        ("http.header_timeout_ms", 10_u64, 3_600_000_u64, "from 10 to 3600000"),
+        ("resp.max_connections", 1, 1_000_000, "from 1 to 1000000"),
+        ("resp.idle_timeout_ms", 10, 86_400_000, "from 10 to 86400000, or 0 to disable it"),
+        ("auth.idle_s", 60, 315_360_000, "from 60 to 315360000"),
+        ("watch.buffer_bytes", 64 << 10, 64 << 30, "from 64KiB to 64GiB"),
+    ] {
+        let variable = KEYS.iter().find(|key| key.name == name).expect("a key").variable();
+        let with = |number: u64| from_environment(&[(&variable, &number.to_string())]);
+        assert!(with(least).is_ok() && with(most).is_ok(), "{name}");
+        let error = format!("`{name}` in the environment ({variable}): must be {range}");
+        refused(with(least - 1), &[&error]);
+        refused(with(most + 1), &[&error]);
+    }
 }
 
 /// Goal: nothing is rounded or guessed. A number is a whole number (or its digits, where there is only text) and a switch
