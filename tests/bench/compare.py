@@ -80,17 +80,20 @@ def restart(options):
 # Writes random keys of those that `fill` wrote.
 PUT_SCRIPT = """
 request = function()
-  local key = string.format("/v1/kv/key:%%012d", math.random(0, %d))
+  local key = string.format("/v1/kv/key:%%012d%s", math.random(0, %d))
   return wrk.format("PUT", key, nil, string.rep("v", 64))
 end
 """
 
 
-def in_turns(servers, options, path, script=None):
-    """Requests per second and processor time per request in microseconds of each server, the medians of rounds in turns."""
-    rates, costs = [[] for _ in servers], [[] for _ in servers]
+def in_turns(loads, options, path):
+    """Requests per second and processor time per request in microseconds of each load, the medians of rounds in turns.
+
+    A load is a server with a script for wrk, or with None.
+    """
+    rates, costs = [[] for _ in loads], [[] for _ in loads]
     for _ in range(options.rounds):
-        for number, server in enumerate(servers):
+        for number, (server, script) in enumerate(loads):
             before = server.cpu_seconds()
             rate = wrk(f"http://127.0.0.1:{server.port}{path}", options.seconds, script=script)[0]
             rates[number].append(rate)
@@ -116,11 +119,16 @@ def http(options):
         BareHyper(directory) as hyper,
     ):
         kvorum.fill(0, 1000, False)
-        ours, theirs = in_turns([kvorum, hyper], options, "/v1/kv/" + key_of(7).decode())
+        ours, theirs = in_turns([(kvorum, None), (hyper, None)], options, "/v1/kv/" + key_of(7).decode())
         report("HTTP GET vs bare hyper", ours, theirs, ">= 0.8")
         script = pathlib.Path(directory) / "put.lua"
-        script.write_text(PUT_SCRIPT % 999)
-        durable, fast, theirs = in_turns([kvorum, unsynced, hyper], options, "/", script)
+        script.write_text(PUT_SCRIPT % ("", 999))
+        # An empty query sends the same request through poem's router and handler.
+        with_query = pathlib.Path(directory) / "query.lua"
+        with_query.write_text(PUT_SCRIPT % ("?", 999))
+        loads = [(kvorum, script), (unsynced, script), (unsynced, with_query), (hyper, script)]
+        durable, fast, routed, theirs = in_turns(loads, options, "/")
+        report("HTTP PUT through poem's handler vs plain_write", routed, fast, "reported")
         report("HTTP PUT, synced every 100 ms, vs bare hyper that reads the body", fast, theirs, ">= 0.8")
         report("HTTP PUT, on disk before it is answered, vs the same", durable, theirs, "reported")
 
