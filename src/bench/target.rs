@@ -7,9 +7,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use hyper::Uri;
 use rustls::ClientConfig;
 use tokio::time::sleep;
-use ureq::http::Uri;
 
 use super::link::{Link, Protocol};
 use crate::auth::Hidden;
@@ -86,7 +86,7 @@ impl Target {
 
     /// Sets the certificates and the token for this server.
     pub(crate) fn with(self, tls: &TlsFiles, token: Option<Hidden<String>>) -> Result<Target, InvalidTls> {
-        let tls = self.is_encrypted.then(|| tls.for_connections()).transpose()?;
+        let tls = self.is_encrypted.then(|| tls.config()).transpose()?.map(Arc::new);
         Ok(Target { tls, token, ..self })
     }
 

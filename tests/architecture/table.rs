@@ -12,7 +12,7 @@ pub(crate) const LAYERS: &[Layer] = &[
     ),
     (
         "cli",
-        "import bench client app bucket config http resp kubernetes net service raft snapshot rdb store wal history certificate sizing clock model text disk auth telemetry shutdown",
+        "import bench client app bucket config http resp kubernetes net service raft snapshot rdb store wal history certificate sizing clock model text disk auth telemetry shutdown http_client",
     ),
     (
         "app",

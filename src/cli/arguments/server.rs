@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::{Args, ValueHint};
-use ureq::http::Uri;
+use hyper::Uri;
 
 use super::home;
 use crate::cli::exit::{Exit, Failure};

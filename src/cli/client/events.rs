@@ -2,9 +2,10 @@
 
 use std::io::{self, BufRead, BufReader, Read};
 
+use hyper::header::HeaderValue;
 use serde_json::Value;
-use ureq::BodyReader;
 
+use super::blocking::Body;
 use super::exchange::{Answer, Call};
 use super::http::{answer, send};
 use crate::cli::arguments::server::Server;
@@ -17,7 +18,7 @@ const MAX_LINE_BYTES: u64 = 7 * MAX_VALUE_BYTES;
 /// An open stream.
 pub(crate) struct Events {
     url: String,
-    body: BufReader<BodyReader<'static>>,
+    body: BufReader<Body>,
 }
 
 /// A change or a progress mark.
@@ -55,7 +56,7 @@ impl Events {
         if response.status() != 200 || response.headers().get("Content-Type").is_none_or(is_other_type) {
             return Err(answer(&url, call, response)?.into());
         }
-        Ok(Events { url, body: BufReader::new(response.into_body().into_reader()) })
+        Ok(Events { url, body: BufReader::new(response.into_body()) })
     }
 
     /// Waits for the next event. Skips comments, and events of kinds that a later version adds.
@@ -78,7 +79,7 @@ impl Events {
     }
 }
 
-fn is_other_type(content_type: &ureq::http::HeaderValue) -> bool {
+fn is_other_type(content_type: &HeaderValue) -> bool {
     !content_type.as_bytes().starts_with(b"text/event-stream")
 }
 

@@ -29,6 +29,11 @@ pub(crate) struct Call<'a> {
 }
 
 impl Call<'_> {
+    /// The longest silence of the server, which is `usual` for most requests.
+    pub(super) fn silence_timeout(&self, usual: Duration) -> Option<Duration> {
+        self.read_timeout.or((!self.patient).then_some(usual))
+    }
+
     /// The path with the query.
     pub(super) fn target(&self) -> String {
         let query: Vec<_> = self.query.iter().map(|(name, value)| format!("{name}={value}")).collect();

@@ -1,28 +1,31 @@
 //! A small HTTP client for Kvorum's own API.
 
 use std::ffi::OsStr;
-use std::io::{self, Read};
+use std::fmt::Display;
+use std::io::Read;
 use std::path::Path;
 use std::time::Duration;
 
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use bytes::Bytes;
+use hyper::{Request, Response, Uri};
+use percent_encoding::percent_decode_str;
 use serde_json::Value;
-use ureq::config::ConfigBuilder;
-use ureq::http::{Request, Response};
-use ureq::typestate::AgentScope;
-use ureq::{Agent, Body, BodyReader};
 
+use super::blocking::{self, Body};
 use super::exchange::{Answer, Call};
 use super::{local, tokens};
 use crate::cli::arguments::keys::Consistency;
 use crate::cli::arguments::root::Server;
 use crate::cli::exit::{Exit, Failure};
 use crate::client::{TlsFiles, encoded};
-use crate::text::redact;
+use crate::http_client::{NoResponse, PoolOptions};
 
 /// Longest time to connect.
 const CONNECT: Duration = Duration::from_secs(5);
 
-/// Longest time for an answer about a single key. The server gives up earlier.
+/// Longest silence before an answer about a single key. The server gives up earlier.
 const ANSWER: Duration = Duration::from_secs(30);
 
 /// Largest answer that is taken. The longest value fits, also in Base64.
@@ -54,14 +57,14 @@ pub(crate) fn call_socket(directory: &Path, call: &Call<'_>, timeout: Duration) 
 }
 
 /// Reads an answer to its end.
-pub(super) fn answer(url: &str, call: &Call<'_>, mut response: Response<Body>) -> Result<Answer, Failure> {
+pub(super) fn answer(url: &str, call: &Call<'_>, response: Response<Body>) -> Result<Answer, Failure> {
     let status = response.status().as_u16();
     let cookie = response.headers().get("Set-Cookie").and_then(|cookie| cookie.to_str().ok());
     let cookie = cookie.and_then(|cookie| cookie.split(';').next()).map(str::to_owned);
-    let body = response.body_mut().with_config().limit(MAX_ANSWER_BYTES).read_to_vec();
-    let body = body.map_err(|error| unreachable(url, call, error))?;
-    if content_length(&response).is_some_and(|length| length != body.len() as u64) {
-        return Err(unreachable(url, call, io::Error::from(io::ErrorKind::UnexpectedEof).into()));
+    let mut body = Vec::new();
+    let read = response.into_body().take(MAX_ANSWER_BYTES + 1).read_to_end(&mut body);
+    if read.map_err(|error| incomplete(url, call, &error))? as u64 > MAX_ANSWER_BYTES {
+        return Err(incomplete(url, call, &format!("it exceeds {MAX_ANSWER_BYTES} bytes")));
     }
     Ok(Answer { status, body, cookie })
 }
@@ -73,11 +76,11 @@ pub(crate) fn stream<'a>(server: &'a Server, call: &'a Call<'a>) -> Result<Strea
         answer(&url, call, response)?.success()?;
         return Err(Failure::new(Exit::Refused, "the response has no body"));
     }
-    let length = content_length(&response).ok_or_else(|| {
+    let length = response.body().length().ok_or_else(|| {
         Failure::new(Exit::Refused, "the response has no Content-Length: is this a Kvorum server?")
     })?;
     let cluster = response.headers().get("Kvorum-Cluster").and_then(|id| Some(id.to_str().ok()?.to_owned()));
-    Ok(Stream { cluster, url, call, length, left: length, body: response.into_body().into_reader() })
+    Ok(Stream { cluster, url, call, length, body: response.into_body() })
 }
 
 /// A long answer, read piece by piece.
@@ -87,8 +90,7 @@ pub(crate) struct Stream<'a> {
     url: String,
     call: &'a Call<'a>,
     length: u64,
-    left: u64,
-    body: BodyReader<'static>,
+    body: Body,
 }
 
 impl Stream<'_> {
@@ -99,13 +101,7 @@ impl Stream<'_> {
 
     /// Reads the next piece. Returns 0 only at the announced end.
     pub(crate) fn read(&mut self, piece: &mut [u8]) -> Result<usize, Failure> {
-        let read = match self.body.read(piece) {
-            Ok(0) if self.left > 0 => Err(io::ErrorKind::UnexpectedEof.into()),
-            read => read,
-        };
-        let length = read.map_err(|error| unreachable(&self.url, self.call, error.into()))?;
-        self.left = self.left.saturating_sub(length as u64);
-        Ok(length)
+        self.body.read(piece).map_err(|error| incomplete(&self.url, self.call, &error))
     }
 }
 
@@ -144,14 +140,14 @@ fn send_to_socket(
     call: &Call<'_>,
     timeout: Duration,
 ) -> Result<(String, Response<Body>), Failure> {
-    let agent = local::agent(config().build(), directory, call, timeout)?;
-    let name = local::socket_name(directory);
-    let response = run(&agent, &name, "http://localhost", None, call)?;
+    let (name, socket) = local::connect(directory)?;
+    let options = PoolOptions {
+        socket: Some(socket),
+        silence_timeout: call.silence_timeout(timeout),
+        ..PoolOptions::default()
+    };
+    let response = run(options, &name, "http://localhost", None, call)?;
     Ok((name, response))
-}
-
-fn content_length(response: &Response<Body>) -> Option<u64> {
-    response.headers().get("Content-Length")?.to_str().ok()?.parse().ok()
 }
 
 /// Whether a Kvorum server says that it cannot serve at the moment and has done nothing. A proxy may answer with the
@@ -169,66 +165,69 @@ fn send_to(
     token: Option<String>,
     call: &Call<'_>,
 ) -> Result<Response<Body>, Failure> {
-    let mut config = config()
-        .timeout_connect(Some(CONNECT))
-        .timeout_recv_response(if call.patient { None } else { Some(ANSWER) })
-        .timeout_per_read(call.read_timeout);
-    if base.starts_with("https://") {
-        config = config.tls_config(tls.for_requests()?);
-    }
-    run(&config.build().new_agent(), url, base, token, call)
-}
-
-fn config() -> ConfigBuilder<AgentScope> {
-    let user_agent = concat!("kvorum/", env!("CARGO_PKG_VERSION"));
-    Agent::config_builder().http_status_as_error(false).proxy(None).max_redirects(0).user_agent(user_agent)
+    let options = PoolOptions {
+        tls: base.starts_with("https://").then(|| tls.config()).transpose()?,
+        connect_timeout: Some(CONNECT),
+        silence_timeout: call.silence_timeout(ANSWER),
+        ..PoolOptions::default()
+    };
+    run(options, url, base, token, call)
 }
 
 /// Errors name the server as `url`.
 fn run(
-    agent: &Agent,
+    options: PoolOptions,
     url: &str,
     base: &str,
     token: Option<String>,
     call: &Call<'_>,
 ) -> Result<Response<Body>, Failure> {
-    let mut request = Request::builder().method(call.method).uri(format!("{base}{}", call.target()));
+    let request =
+        request(base, token, call).map_err(|error| Failure::new(Exit::Usage, format!("{url}: {error}")))?;
+    let not_sent = |reason: String| Failure::new(Exit::Unreachable, format!("cannot reach {url}: {reason}"));
+    blocking::send(options, request).map_err(|error| match error {
+        NoResponse::Connect(cause) => not_sent(format!("is the server running? ({cause})")),
+        NoResponse::Handshake(cause) => not_sent(format!("the TLS handshake failed: {cause}")),
+        NoResponse::Exchange(cause) => incomplete(url, call, &cause),
+    })
+}
+
+fn request(base: &str, token: Option<String>, call: &Call<'_>) -> hyper::http::Result<Request<Bytes>> {
+    let uri: Uri = format!("{base}{}", call.target()).parse()?;
+    let authorization = token.map(|token| format!("Bearer {token}")).or_else(|| basic_login(&uri));
+    let mut request = Request::builder().method(call.method).uri(uri);
     for (name, value) in call.headers.iter().filter(|(_, value)| !value.is_empty()) {
         request = request.header(*name, value);
     }
-    if let Some(token) = token {
-        request = request.header("Authorization", format!("Bearer {token}"));
+    if let Some(authorization) = authorization {
+        request = request.header("Authorization", authorization);
     }
-    let bad_url = |reason: &dyn std::fmt::Display| Failure::new(Exit::Usage, format!("{url}: {reason}"));
-    let ran = match call.method {
-        "PUT" | "POST" => agent.run(request.body(call.body).map_err(|error| bad_url(&error))?),
-        _ => agent.run(request.body(()).map_err(|error| bad_url(&error))?),
-    };
-    ran.map_err(|error| unreachable(url, call, error))
+    // Some proxies require the length of an empty body too.
+    if matches!(call.method, "PUT" | "POST") {
+        request = request.header("Content-Length", call.body.len());
+    }
+    request
+        .header("User-Agent", concat!("kvorum/", env!("CARGO_PKG_VERSION")))
+        .body(Bytes::copy_from_slice(call.body))
 }
 
-/// No answer came. A write that was sent may have happened.
-fn unreachable(url: &str, call: &Call<'_>, error: ureq::Error) -> Failure {
-    match error {
-        ureq::Error::BadUri(reason) => Failure::new(Exit::Usage, format!("{url}: {}", redact(&reason))),
-        ureq::Error::HostNotFound
-        | ureq::Error::ConnectionFailed
-        | ureq::Error::Timeout(ureq::Timeout::Connect) => not_there(url, &error),
-        ureq::Error::Io(ref io) if io.kind() == std::io::ErrorKind::ConnectionRefused => {
-            not_there(url, &error)
-        }
-        error if matches!(call.method, "GET" | "HEAD") => {
-            Failure::new(Exit::Unreachable, format!("incomplete response from {url}: {error}"))
-        }
-        error => Failure::new(
+/// The name and the password in a URL, for an authenticating proxy.
+fn basic_login(uri: &Uri) -> Option<String> {
+    let (login, _) = uri.authority()?.as_str().rsplit_once('@')?;
+    let (name, password) = login.split_once(':').unwrap_or((login, ""));
+    let login: Vec<u8> = percent_decode_str(&format!("{name}:{password}")).collect();
+    Some(format!("Basic {}", STANDARD.encode(login)))
+}
+
+/// The request was sent, and no whole answer came. A write may have happened.
+fn incomplete(url: &str, call: &Call<'_>, cause: &dyn Display) -> Failure {
+    match call.method {
+        "GET" | "HEAD" => Failure::new(Exit::Unreachable, format!("incomplete response from {url}: {cause}")),
+        _ => Failure::new(
             Exit::UnknownOutcome,
-            format!("incomplete response from {url}; the outcome is unknown: {error}"),
+            format!("incomplete response from {url}; the outcome is unknown: {cause}"),
         ),
     }
-}
-
-fn not_there(url: &str, error: &ureq::Error) -> Failure {
-    Failure::new(Exit::Unreachable, format!("cannot reach {url}: is the server running? ({error})"))
 }
 
 /// The path of a key.

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::moves::{items, notice, retry_blocking};
+use super::moves::{items, notice, retry};
 use super::placement::{row, scope, scope_fields, warn_of_pattern};
 use crate::cli::arguments::evict::{Evict, Mode, Rule};
 use crate::cli::arguments::server::Server;
@@ -49,7 +49,7 @@ fn set(Rule { class, scope: flags, collections, wait, server }: &Rule) -> Result
         ..Call::default()
     };
     let timeout = wait.map(|wait| wait.0).unwrap_or_default();
-    let view = retry_blocking(server, timeout, || call(server, &request)?.success()?.json())?;
+    let view = retry(server, timeout, || call(server, &request)?.success()?.json())?;
     output::line(&match class {
         _ if server.json => view.to_string(),
         Mode::None => format!("no rule is left for {}", scope(&rule)),

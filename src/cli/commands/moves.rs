@@ -1,11 +1,12 @@
 //! Starts moves of hash slots, and follows them to their end. The shards carry them out, with or without this process.
 
+use std::thread::park_timeout;
 use std::time::Duration;
 
 use serde_json::{Value, json};
 use tokio::runtime::Builder;
 use tokio::task::spawn_blocking;
-use tokio::time::{Instant, sleep};
+use tokio::time::sleep;
 
 use crate::cli::arguments::server::Server;
 use crate::cli::arguments::shard::Moves;
@@ -15,6 +16,7 @@ use crate::cli::terminal::figures::{Unit, shown};
 use crate::cli::terminal::interrupt::Interrupt;
 use crate::cli::terminal::output;
 use crate::cli::terminal::progress::Progress;
+use crate::clock::Stopwatch;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
@@ -78,7 +80,7 @@ pub(super) fn run(goal: Goal, options: &Moves) -> Result<Value, Failure> {
 
 async fn reach(goal: Goal, options: &Moves) -> Result<Value, Failure> {
     let server = &options.server;
-    let before = request(server, "GET", "/v1/shards", None).await?;
+    let before = on_thread(server, |server| document(server, "GET", "/v1/shards", None)).await?;
     if goal.is_blocked(&before) {
         let running = items(&before["moves"]);
         notice(server, &format!("following the running moves, at their own rate: {}", summary(running)));
@@ -93,7 +95,7 @@ async fn reach(goal: Goal, options: &Moves) -> Result<Value, Failure> {
     }
     // The earlier moves may have had another goal, or fewer shards.
     let (path, body) = goal.request(options);
-    let plan = request(server, "POST", path, Some(body)).await?;
+    let plan = on_thread(server, move |server| document(server, "POST", path, Some(&body))).await?;
     let planned = items(&plan["moves"]);
     if !planned.is_empty() {
         notice(server, &format!("started: {}", summary(planned)));
@@ -143,7 +145,8 @@ async fn follow(server: &Server, moves: &[Value]) -> Result<Value, Failure> {
 
 /// Reads the shards, and outlasts a restart or an election.
 async fn poll(server: &Server) -> Result<Value, Failure> {
-    let view = retry(server, MAX_OUTAGE, async || request(server, "GET", "/v1/shards", None).await).await;
+    let read = |server: &Server| retry(server, MAX_OUTAGE, || document(server, "GET", "/v1/shards", None));
+    let view = on_thread(server, read).await;
     view.map_err(|failure| Failure { message: format!("{}; {MOVES_GO_ON}", failure.message), ..failure })
 }
 
@@ -154,36 +157,27 @@ pub(super) fn post(
     body: &Value,
     timeout: Duration,
 ) -> Result<Value, Failure> {
-    retry_blocking(server, timeout, || document(server, "POST", path, Some(body)))
+    retry(server, timeout, || document(server, "POST", path, Some(body)))
 }
 
 /// Repeats a request for `timeout` while its failures are transient.
-pub(super) fn retry_blocking(
+pub(super) fn retry(
     server: &Server,
     timeout: Duration,
     attempt: impl Fn() -> Result<Value, Failure>,
 ) -> Result<Value, Failure> {
-    let runtime =
-        Builder::new_current_thread().enable_time().build().map_err(|error| Failure::of(Exit::Io, &error))?;
-    runtime.block_on(retry(server, timeout, async || attempt()))
-}
-
-async fn retry(
-    server: &Server,
-    timeout: Duration,
-    attempt: impl AsyncFn() -> Result<Value, Failure>,
-) -> Result<Value, Failure> {
-    let (deadline, mut is_reported) = (Instant::now() + timeout, false);
+    let begun = Stopwatch::start();
+    let mut is_reported = false;
     loop {
-        match attempt().await {
-            Err(failure) if is_transient(&failure) && Instant::now() < deadline => {
+        match attempt() {
+            Err(failure) if is_transient(&failure) && begun.elapsed() < timeout => {
                 if !std::mem::replace(&mut is_reported, true) {
                     notice(server, &format!("{}; retrying", failure.message));
                 }
             }
             result => return result,
         }
-        sleep(POLL_INTERVAL).await;
+        park_timeout(POLL_INTERVAL);
     }
 }
 
@@ -196,14 +190,12 @@ fn is_transient(failure: &Failure) -> bool {
 }
 
 /// The client blocks, so it runs on a thread of its own: a signal must not wait for it.
-async fn request(
+async fn on_thread(
     server: &Server,
-    method: &'static str,
-    path: &'static str,
-    body: Option<Value>,
+    request: impl FnOnce(&Server) -> Result<Value, Failure> + Send + 'static,
 ) -> Result<Value, Failure> {
     let server = server.clone();
-    let response = spawn_blocking(move || document(&server, method, path, body.as_ref())).await;
+    let response = spawn_blocking(move || request(&server)).await;
     response.map_err(|error| Failure::of(Exit::Refused, &error))?
 }
 

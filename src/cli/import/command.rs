@@ -4,7 +4,7 @@ use std::os::unix::ffi::OsStringExt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use ureq::http::Uri;
+use hyper::Uri;
 
 use super::report;
 use crate::cli::arguments::import::Import;

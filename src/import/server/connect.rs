@@ -37,7 +37,7 @@ pub(crate) fn target(options: &Options, source: Option<&Address>) -> Result<Stor
 /// Connects and logs in.
 fn open(role: &'static str, address: &Address, tls: &TlsFiles) -> Result<Store, Error> {
     let Address { host, port, is_encrypted, user, password, .. } = address;
-    let tls = is_encrypted.then(|| tls.for_connections()).transpose()?;
+    let tls = is_encrypted.then(|| tls.config()).transpose()?;
     let mut link = Link::open(role, host, *port, tls)?;
     if password.is_some() || user.is_some() {
         let mut login = link.call(cmd("AUTH").arg(user).arg(password.as_deref().unwrap_or_default()));

@@ -39,7 +39,7 @@ impl Link {
         role: &'static str,
         host: &str,
         port: u16,
-        tls: Option<Arc<ClientConfig>>,
+        tls: Option<ClientConfig>,
     ) -> Result<Link, Error> {
         let address = if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") };
         let is_encrypted = tls.is_some();
@@ -143,7 +143,7 @@ impl Link {
 fn transport(
     host: &str,
     port: u16,
-    tls: Option<Arc<ClientConfig>>,
+    tls: Option<ClientConfig>,
 ) -> io::Result<(Box<dyn Transport>, TcpStream)> {
     let mut socket = Err(io::Error::other("the host has no address"));
     for address in (host, port).to_socket_addrs()? {
@@ -156,7 +156,7 @@ fn transport(
     let control = socket.try_clone()?;
     let Some(tls) = tls else { return Ok((Box::new(socket), control)) };
     let name = ServerName::try_from(host.to_owned()).map_err(io::Error::other)?;
-    let mut connection = ClientConnection::new(tls, name).map_err(io::Error::other)?;
+    let mut connection = ClientConnection::new(Arc::new(tls), name).map_err(io::Error::other)?;
     while connection.is_handshaking() {
         connection.complete_io(&mut socket).map_err(|error| {
             let cause = error.get_ref().and_then(|cause| cause.downcast_ref());

@@ -5,6 +5,7 @@ mod analyze;
 mod backup;
 mod bench;
 mod commands;
+mod connections;
 mod databases;
 mod evict;
 pub(crate) mod import;

@@ -95,6 +95,31 @@ fn an_api_with_a_certificate_speaks_https_only() {
     drop(silent);
 }
 
+/// Goal: every command trusts a self-signed certificate that is given as the CA. A write to a server that it does not
+/// trust is not sent, so its outcome is known.
+#[test]
+fn a_self_signed_certificate_is_its_own_authority() {
+    let place = Place::new();
+    let key = rcgen::KeyPair::generate().expect("a key");
+    let mut params = rcgen::CertificateParams::new(["127.0.0.1".to_owned()]).expect("a name");
+    // As `openssl req -x509` does.
+    params.is_ca = rcgen::IsCa::Ca(rcgen::BasicConstraints::Unconstrained);
+    let certificate = params.self_signed(&key).expect("a certificate").pem();
+    fs::write(place.file("cert"), &certificate).expect("it can be written");
+    fs::write(place.file("key"), key.serialize_pem()).expect("it can be written");
+    let node = place.start(&[]);
+
+    let untrusting = place.client(&node, &["set", "k", "v"]);
+    let complaint = text(&untrusting.stderr);
+    assert_eq!(untrusting.status.code(), Some(4), "{complaint}");
+    assert!(complaint.contains("the TLS handshake failed: invalid peer certificate"), "{complaint}");
+
+    fs::write(place.file("ca"), certificate).expect("it can be written");
+    done(&place.client(&node, &["set", "k", "v", "--if-absent"]));
+    assert_eq!(done(&place.client(&node, &["get", "k"])), "v");
+    done(&place.client(&node, &["bench", "--requests", "10", "--connections", "1"]));
+}
+
 /// Goal: a certificate that was exchanged is in force without a restart; one that does not fit its key changes nothing.
 #[test]
 fn a_new_certificate_needs_no_restart() {
