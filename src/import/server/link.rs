@@ -1,14 +1,19 @@
-//! A connection that sends pipelines of Redis commands.
+//! A connection that sends pipelines of Redis commands, to a server or to the admin socket of a node.
 
 use std::io::{self, BufReader, Read, Write};
 use std::net::{TcpStream, ToSocketAddrs};
+use std::os::fd::OwnedFd;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use rustix::net::sockopt::{Timeout, set_socket_timeout};
 use rustls::pki_types::ServerName;
 use rustls::{ClientConfig, ClientConnection, StreamOwned};
 
 use crate::client::{Cmd, ErrorKind, ErrorReply, Value, cmd, read_value};
+use crate::directory::ADMIN_SOCKET;
+use crate::disk::connect_at;
 use crate::import::error::{Error, KeyError, Reason};
 
 /// For the connection, the TLS handshake and the first reply, each.
@@ -26,12 +31,12 @@ impl<T: Read + Write + Send> Transport for T {}
 
 /// A connection in RESP2.
 pub(crate) struct Link {
-    /// `source` or `target`.
+    /// `source`, `target` or `node`.
     pub(crate) role: &'static str,
-    /// Host and port, for messages.
+    /// Host and port, or the path of the socket, for messages.
     pub(crate) address: String,
     transport: BufReader<Box<dyn Transport>>,
-    socket: TcpStream,
+    socket: OwnedFd,
 }
 
 impl Link {
@@ -46,7 +51,7 @@ impl Link {
         let (transport, socket) = transport(host, port, tls).map_err(|error| {
             Error::Unreachable(format!("cannot connect to the {role} {address}: {error}"))
         })?;
-        let mut link = Link { role, address, transport: BufReader::new(transport), socket };
+        let mut link = Link { role, address, transport: BufReader::new(transport), socket: socket.into() };
         // Any reply will do. This command fails for its arity, whatever the permissions are.
         let greeted = link
             .write(&[cmd("TYPE")])
@@ -67,8 +72,21 @@ impl Link {
         Ok(link)
     }
 
+    /// Connects to the node that runs in `data_dir`.
+    pub(crate) fn local(data_dir: &Path) -> io::Result<Link> {
+        let stream = connect_at(data_dir, ADMIN_SOCKET)?;
+        stream.set_read_timeout(Some(REPLY_TIMEOUT))?;
+        stream.set_write_timeout(Some(REPLY_TIMEOUT))?;
+        Ok(Link {
+            role: "node",
+            address: data_dir.join(ADMIN_SOCKET).display().to_string(),
+            socket: stream.try_clone()?.into(),
+            transport: BufReader::new(Box::new(stream)),
+        })
+    }
+
     pub(crate) fn set_timeout(&self, timeout: Duration) -> io::Result<()> {
-        self.socket.set_read_timeout(Some(timeout))
+        Ok(set_socket_timeout(&self.socket, Timeout::Recv, Some(timeout))?)
     }
 
     /// The connection, for data that is no reply. No reply may be outstanding.
@@ -91,6 +109,20 @@ impl Link {
     pub(crate) fn receive(&mut self, count: usize) -> Result<Vec<Reply>, Error> {
         let values = self.read(count).map_err(|error| self.lost(&error))?;
         values.into_iter().map(|value| self.judge(value)).collect()
+    }
+
+    /// As [`Link::pipeline`], but only an error that may pass is a failure, and the other errors stay as they arrived.
+    /// After a failure, replies may be outstanding.
+    pub(crate) fn exchange(&mut self, commands: &[Cmd]) -> Result<Vec<Value>, Error> {
+        self.send(commands)?;
+        let reply = |_| {
+            let value = read_value(&mut self.transport).map_err(|error| self.lost(&error))?;
+            if let Value::Error(error) = &value {
+                self.reason(error)?;
+            }
+            Ok(value)
+        };
+        commands.iter().map(reply).collect()
     }
 
     fn lost(&self, error: &io::Error) -> Error {
@@ -123,20 +155,28 @@ impl Link {
 
     fn judge(&self, value: Value) -> Result<Reply, Error> {
         let Value::Error(error) = value else { return Ok(Ok(value)) };
-        let ErrorReply { kind, code, detail } = ErrorReply::parse(&error);
-        let detail = detail.replace(char::is_control, " ");
-        let text = format!("the {} replied {code} {}", self.role, detail.trim_end_matches('.'));
+        let Reason { kind, text } = self.reason(&error)?;
         let advice = match kind {
             ErrorKind::OutOfMemory => {
                 "raise its limit with `kvorum cluster settings`, and run the import again"
             }
             ErrorKind::Unauthenticated if self.role == "source" => "use --source-password-file",
             ErrorKind::Unauthenticated => "use --token-file or KVORUM_TOKEN",
-            ErrorKind::UnknownOutcome => return Err(Error::UnknownOutcome(text)),
-            ErrorKind::Unavailable | ErrorKind::NotServing => return Err(Error::Unavailable(text)),
             _ => return Ok(Err(Reason { kind, text })),
         };
         Err(Error::Rejected(format!("{text}; {advice}")))
+    }
+
+    /// Describes an error reply. Fails for one that may pass.
+    fn reason(&self, error: &str) -> Result<Reason, Error> {
+        let ErrorReply { kind, code, detail } = ErrorReply::parse(error);
+        let detail = detail.replace(char::is_control, " ");
+        let text = format!("the {} replied {code} {}", self.role, detail.trim_end_matches('.'));
+        match kind {
+            ErrorKind::UnknownOutcome => Err(Error::UnknownOutcome(text)),
+            ErrorKind::Unavailable | ErrorKind::NotServing => Err(Error::Unavailable(text)),
+            _ => Ok(Reason { kind, text }),
+        }
     }
 }
 

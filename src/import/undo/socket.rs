@@ -1,20 +1,16 @@
 //! [`Socket`]: sends Redis commands to the admin socket, and repeats them through a failover or a restart.
 
-use std::io::{self, BufReader, Write};
-use std::os::unix::net::UnixStream;
 use std::path::PathBuf;
 use std::thread::park_timeout;
 use std::time::Duration;
 
-use crate::client::{Cmd, ErrorKind, ErrorReply, Value, cmd, read_value};
+use crate::client::{Cmd, Value, cmd};
 use crate::clock::Stopwatch;
-use crate::directory::ADMIN_SOCKET;
-use crate::disk::connect_at;
 use crate::import::error::Error;
-use crate::import::server::link::{text, tuple, words};
+use crate::import::server::link::{Link, text, tuple, words};
 use crate::model::{Database, Key, Victims};
 
-/// The longest outage, and the longest silence of the node.
+/// The longest outage.
 const TIMEOUT: Duration = Duration::from_secs(60);
 const RETRY_DELAY: Duration = Duration::from_millis(200);
 
@@ -30,7 +26,7 @@ pub(super) struct Mode {
 
 pub(super) struct Socket {
     data_dir: PathBuf,
-    open: Option<(BufReader<UnixStream>, Mode)>,
+    open: Option<(Link, Mode)>,
 }
 
 /// The position of a scan of all databases of the node's shard.
@@ -62,9 +58,9 @@ impl Socket {
 
     /// A reply for each command. An error among them concerns only its command.
     pub(super) fn call(&mut self, mode: Mode, commands: &[Cmd]) -> Result<Vec<Value>, Error> {
-        let (mut stream, present) = match self.open.take() {
-            Some((stream, present)) => (stream, Some(present)),
-            None => (self.connect().map_err(interrupted)?, None),
+        let (mut link, present) = match self.open.take() {
+            Some((link, present)) => (link, Some(present)),
+            None => (Link::local(&self.data_dir).map_err(interrupted)?, None),
         };
         if present != Some(mode) {
             // A round trip of their own: no write may follow a rejected limit.
@@ -72,7 +68,7 @@ impl Socket {
                 cmd("CLIENT").arg("EVICTION").arg(mode.victims.name()).take(),
                 cmd("SELECT").arg(mode.database.index()).take(),
             ];
-            for reply in exchange(&mut stream, &setup)? {
+            for reply in exchange(&mut link, &setup)? {
                 if let Value::Error(text) = reply {
                     return Err(Error::Rejected(format!(
                         "undo is not possible: {text}. `kvorum backup --at` and `kvorum import` also bring keys back"
@@ -80,16 +76,9 @@ impl Socket {
                 }
             }
         }
-        let replies = exchange(&mut stream, commands)?;
-        self.open = Some((stream, mode));
+        let replies = exchange(&mut link, commands)?;
+        self.open = Some((link, mode));
         Ok(replies)
-    }
-
-    fn connect(&self) -> io::Result<BufReader<UnixStream>> {
-        let stream = connect_at(&self.data_dir, ADMIN_SOCKET)?;
-        stream.set_read_timeout(Some(TIMEOUT))?;
-        stream.set_write_timeout(Some(TIMEOUT))?;
-        Ok(BufReader::new(stream))
     }
 }
 
@@ -132,20 +121,8 @@ pub(super) fn retry<T>(mut step: impl FnMut() -> Result<T, Error>) -> Result<T, 
     }
 }
 
-fn exchange(stream: &mut BufReader<UnixStream>, commands: &[Cmd]) -> Result<Vec<Value>, Error> {
-    stream.get_mut().write_all(&Cmd::encode(commands)).map_err(interrupted)?;
-    let reply = |_| match read_value(stream).map_err(interrupted)? {
-        Value::Error(text) if may_pass(&text) => Err(interrupted(text)),
-        reply => Ok(reply),
-    };
-    commands.iter().map(reply).collect()
-}
-
-fn may_pass(error: &str) -> bool {
-    matches!(
-        ErrorReply::parse(error).kind,
-        ErrorKind::Unavailable | ErrorKind::NotServing | ErrorKind::UnknownOutcome
-    )
+fn exchange(link: &mut Link, commands: &[Cmd]) -> Result<Vec<Value>, Error> {
+    link.exchange(commands).or_else(|error| Err(interrupted(error.into_transient()?)))
 }
 
 fn interrupted(cause: impl std::fmt::Display) -> Error {
