@@ -42,11 +42,10 @@ impl Pem {
         if path.to_string_lossy().contains("-----BEGIN") {
             return Err("expected the path of a PEM file, not its content".to_owned());
         }
-        let bytes = text::read(disk, path).map_err(|error| format!("{}: {error}", path.display()))?;
-        let lines = bytes.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii);
-        let lines: Vec<_> =
-            lines.map(|line| line.strip_prefix(text::BOM.as_bytes()).unwrap_or(line)).collect();
-        Ok(Pem { path: path.to_owned(), bytes: lines.join(&b'\n') })
+        // The notes between the sections may have any encoding.
+        let text = text::read_lossy(disk, path).map_err(|error| format!("{}: {error}", path.display()))?;
+        let lines: Vec<_> = text.lines().map(str::trim_ascii).collect();
+        Ok(Pem { path: path.to_owned(), bytes: lines.join("\n").into_bytes() })
     }
 
     /// The content, for libraries that parse it themselves.

@@ -12,30 +12,34 @@ pub(crate) const BOM: &str = "\u{feff}";
 /// Maximum size of a file that [`read`] accepts.
 const MAX_FILE_BYTES: u64 = 1 << 20;
 
-/// Reads a file or a pipe, and [normalizes](normalize) it.
+/// Reads a text file or a pipe, and [normalizes](normalize) it. The caller decides where bytes may have another
+/// encoding, such as in comments.
 pub(crate) fn read(disk: &dyn Disk, path: &Path) -> io::Result<Vec<u8>> {
-    disk.read_to_end(path, MAX_FILE_BYTES).map(|bytes| normalize(&bytes))
+    let (bytes, Decoded { text, is_lossy }) = read_decoded(disk, path)?;
+    Ok(if is_lossy { bytes } else { text.into_bytes() })
 }
 
-/// [Decodes](decode) text, and leaves other bytes unchanged: a secret may be binary, and the notes in a PEM file may
-/// have any encoding.
+/// As [`read`], with U+FFFD for bytes of another encoding.
+pub(crate) fn read_lossy(disk: &dyn Disk, path: &Path) -> io::Result<String> {
+    Ok(read_decoded(disk, path)?.1.text)
+}
+
+/// [Decodes](decode) text, and leaves other bytes unchanged: a secret may be binary.
 pub(crate) fn normalize(bytes: &[u8]) -> Vec<u8> {
-    decode(bytes).map_or_else(|_| bytes.to_vec(), String::into_bytes)
+    let Decoded { text, is_lossy } = Decoded::new(bytes);
+    if is_lossy { bytes.to_vec() } else { text.into_bytes() }
 }
 
-/// Converts UTF-8 or UTF-16 to UTF-8 with LF line endings and no byte order marks.
+/// Converts UTF-8, or UTF-16 with a byte order mark, to UTF-8 with LF line endings and no marks.
 ///
 /// # Errors
 /// The bytes have another encoding. The message names the line.
 pub(crate) fn decode(bytes: &[u8]) -> Result<String, String> {
-    let converted = utf16(bytes);
-    let text = converted.as_deref().map_or_else(|| str::from_utf8(bytes), Ok).map_err(|error| {
-        let line = bytes[..error.valid_up_to()].split(|byte| *byte == b'\n').count();
-        format!("line {line} is not UTF-8: save the file as UTF-8")
-    })?;
-    let line_ending = if text.contains('\n') { "\r\n" } else { "\r" };
-    // Concatenated files have a mark at the start of each part.
-    Ok(text.trim_start_matches(BOM).replace(line_ending, "\n").replace("\n\u{feff}", "\n"))
+    let decoded = Decoded::new(bytes).without_zeros()?;
+    match decoded.line_of(char::REPLACEMENT_CHARACTER).filter(|_| decoded.is_lossy) {
+        Some(line) => Err(format!("line {line} is not UTF-8: save the file as UTF-8")),
+        None => Ok(decoded.text),
+    }
 }
 
 /// The password in a file: its whole first line. Spaces and `#` are part of a password.
@@ -64,17 +68,44 @@ pub(crate) fn token(bytes: &[u8]) -> Result<String, String> {
     }
 }
 
-/// Decodes UTF-16. Without a byte order mark it is recognized if every second byte is zero.
-fn utf16(bytes: &[u8]) -> Option<String> {
-    let (units, []) = bytes.as_chunks::<2>() else { return None };
-    let unit = match units.first()? {
-        [0xFF, 0xFE] => u16::from_le_bytes,
-        [0xFE, 0xFF] => u16::from_be_bytes,
-        _ if units.iter().all(|[_, high]| *high == 0) => u16::from_le_bytes,
-        _ if units.iter().all(|[high, _]| *high == 0) => u16::from_be_bytes,
-        _ => return None,
-    };
-    char::decode_utf16(units.iter().copied().map(unit)).collect::<Result<_, _>>().ok()
+fn read_decoded(disk: &dyn Disk, path: &Path) -> io::Result<(Vec<u8>, Decoded)> {
+    let bytes = disk.read_to_end(path, MAX_FILE_BYTES)?;
+    let decoded = Decoded::new(&bytes).without_zeros();
+    Ok((bytes, decoded.map_err(|reason| io::Error::new(io::ErrorKind::InvalidData, reason))?))
+}
+
+/// Text with LF line endings and no byte order marks.
+struct Decoded {
+    text: String,
+    /// Whether U+FFFD has replaced some bytes.
+    is_lossy: bool,
+}
+
+impl Decoded {
+    fn new(bytes: &[u8]) -> Decoded {
+        let (text, _, is_lossy) = encoding_rs::UTF_8.decode(bytes);
+        let text = text.replace(if text.contains('\n') { "\r\n" } else { "\r" }, "\n");
+        // Concatenated files have a mark at the start of each part.
+        let lines = text.split_inclusive('\n').flat_map(|line| match line.split_once(BOM) {
+            Some((indent, rest)) if indent.trim().is_empty() => [indent, rest],
+            _ => ["", line],
+        });
+        Decoded { text: lines.collect(), is_lossy }
+    }
+
+    fn without_zeros(self) -> Result<Decoded, String> {
+        match self.line_of('\0') {
+            Some(line) => Err(format!(
+                "line {line} has a zero byte, so the file is binary, or UTF-16 without a byte order mark: \
+                 save it as UTF-8 text"
+            )),
+            None => Ok(self),
+        }
+    }
+
+    fn line_of(&self, letter: char) -> Option<usize> {
+        Some(self.text.lines().position(|line| line.contains(letter))? + 1)
+    }
 }
 
 #[cfg(test)]
@@ -84,13 +115,15 @@ mod tests {
     /// Goal: every way to save a text gives the same text.
     #[test]
     fn encodings_and_line_endings_do_not_matter() {
-        for text in ["ä\nb\n", "\u{feff}ä\r\nb\r\n", "ä\rb\r", "\u{feff}ä\n\u{feff}b\r\n"] {
-            let little = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
-            let big = text.encode_utf16().flat_map(u16::to_be_bytes).collect();
-            for bytes in [text.as_bytes().to_vec(), little, big] {
+        for text in ["ä\nb\n", "ä\r\nb\r\n", "ä\rb\r", "ä\n\u{feff}b\r\n"] {
+            let marked = format!("{BOM}{text}");
+            let little = marked.encode_utf16().flat_map(u16::to_le_bytes).collect();
+            let big = marked.encode_utf16().flat_map(u16::to_be_bytes).collect();
+            for bytes in [text.as_bytes().to_vec(), marked.into_bytes(), little, big] {
                 assert_eq!(decode(&bytes).as_deref(), Ok("ä\nb\n"), "{bytes:?}");
             }
         }
+        assert_eq!(decode("\"\u{feff}\u{fffd}\"".as_bytes()).as_deref(), Ok("\"\u{feff}\u{fffd}\""));
         assert!(decode(b"a\nK\xf6ln").unwrap_err().starts_with("line 2 is not UTF-8"));
         assert_eq!(normalize(b"\xff\r\x01"), b"\xff\r\x01");
     }

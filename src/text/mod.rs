@@ -11,6 +11,6 @@ mod size;
 mod variable;
 
 pub(crate) use display::{UndoCommand, grouped, latency, readable_bytes, redact, shell_quoted, shell_word};
-pub(crate) use file::{BOM, decode, normalize, password, read, token};
+pub(crate) use file::{BOM, decode, normalize, password, read, read_lossy, token};
 pub(crate) use size::parse_size;
 pub(crate) use variable::{trim, trim_path};

@@ -46,7 +46,10 @@ pub(crate) fn generate(certificates: &Certificates) -> Result<Exit, Failure> {
     }
     Real.create_dir_all(dir).map_err(|error| failed(&error))?;
     let write = |name: &str, text: &str| disk::replace(&Real, dir, name, text.as_bytes());
-    let known = Pem::read(&Real, &dir.join(AUTHORITY_KEY)).ok();
+    // A key that cannot be read must not be replaced.
+    let path = dir.join(AUTHORITY_KEY);
+    let known = Real.exists(&path).map_err(|error| failed(&error))?.then(|| Pem::read(&Real, &path));
+    let known = known.transpose().map_err(|reason| Failure::new(Exit::Io, reason))?;
     let known = known.and_then(|pem| KeyPair::from_pem(std::str::from_utf8(pem.as_bytes()).ok()?).ok());
     let authority = match known {
         Some(key) => Issuer::new(authority(), key),

@@ -7,7 +7,7 @@ use std::time::Duration;
 use super::certificates;
 use crate::cli::arguments::generate::{Generate, GenerateAction, SecretFiles};
 use crate::cli::exit::{Exit, Failure};
-use crate::cli::terminal::output;
+use crate::cli::terminal::{input, output};
 use crate::clock::Stopwatch;
 use crate::disk::{self, Disk, Real, is_full};
 use crate::text;
@@ -48,7 +48,7 @@ fn secret(file: &Path, exchange: bool) -> Result<Exit, Failure> {
     if !exchange {
         return output::line(&format!("{shown} is there already and stays as it is"));
     }
-    let old = [text::read(&Real, file).map_err(failed)?.trim_ascii_end(), b"\n"].concat();
+    let old = [text::normalize(&input::file(file)?).trim_ascii_end(), b"\n"].concat();
     // Nodes send the first line and accept all. No node may send a secret that another one does not know yet.
     write(&[&old, &new])?;
     wait(SPREAD);

@@ -69,6 +69,41 @@ fn config_check_finds_what_serve_rejects() {
     }
 }
 
+/// Goal: a file in UTF-16 without a byte order mark is rejected with the cause and the remedy, and is not replaced.
+#[test]
+fn a_zero_byte_is_named() {
+    let home = Workspace::new();
+    home.run("generate certificates .", 0);
+    for unit in [u16::to_le_bytes, u16::to_be_bytes] {
+        let unmarked = Vec::from_iter("# correct horse\n".encode_utf16().flat_map(unit));
+        home.save("file", &unmarked);
+        home.save("ca-key.pem", &unmarked);
+        for (line, status) in [
+            ("config check -c file", 78),
+            ("config check --set auth.admin_password_file=file", 78),
+            ("config check --set http.tls_cert_file=file --set http.tls_key_file=key.pem", 78),
+            ("redis-server file", 78),
+            ("get k --token-file file", 2),
+            ("batch file", 2),
+            ("generate certificates . --renew", 74),
+        ] {
+            let printed = home.run(line, status);
+            let words = ["line 1 has a zero byte", "UTF-16 without a byte order mark", "save it as UTF-8"];
+            assert!(words.iter().all(|words| printed.contains(words)), "{line}: {printed}");
+        }
+    }
+}
+
+/// Goal: a note in another encoding hides no certificate that follows a byte order mark.
+#[test]
+fn notes_in_a_pem_file_have_any_encoding() {
+    let home = Workspace::new();
+    home.run("generate certificates .", 0);
+    let certificate = std::fs::read(home.path("cert.pem")).expect("PEM");
+    home.save("noted", ["\u{feff}".as_bytes(), &certificate, b"K\xf6ln\n"].concat());
+    home.run("config check --set http.tls_cert_file=noted --set http.tls_key_file=key.pem", 0);
+}
+
 /// Goal: lists and odd characters survive `config show`.
 #[test]
 fn config_show_loads_again() {
