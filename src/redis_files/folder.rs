@@ -13,6 +13,7 @@ use crate::import::{self, Unsupported};
 use crate::model::Timestamp;
 use crate::rdb::{Dialect, Origin};
 use crate::service::RedisFile;
+use crate::text::shell_word;
 
 /// A server names itself within this many bytes.
 const START_BYTES: usize = 1_024;
@@ -217,11 +218,7 @@ impl Folder {
 
     /// The shell command that copies the keys of a set into this server.
     pub(super) fn import_command(&self, path: &Path) -> String {
-        format!(
-            "kvorum import '{}' --overwrite --url {}",
-            path.to_string_lossy().replace('\'', r"'\''"),
-            self.url
-        )
+        format!("kvorum import {} --overwrite --url {}", shell_word(path), self.url)
     }
 
     /// `PATH.LABEL-N`, with the lowest number that is free.

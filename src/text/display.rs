@@ -18,12 +18,12 @@ pub(crate) fn redact(text: &str) -> String {
 /// A path as one word of a POSIX shell, for commands that the user copies from a message.
 pub(crate) fn shell_word(path: &Path) -> String {
     let path = path.to_string_lossy();
-    quoted(&if path.starts_with('-') { format!("./{path}") } else { path.into_owned() }, "/._-")
+    shell_quoted(&if path.starts_with('-') { format!("./{path}") } else { path.into_owned() })
 }
 
-/// Text that is not empty as one word of a POSIX shell.
+/// Text as one word of a POSIX shell. No word can hold a zero byte, so that is shown as U+FFFD.
 pub(crate) fn shell_quoted(text: &str) -> String {
-    quoted(text, "/._-:")
+    shlex::try_quote(&text.replace('\0', "\u{fffd}")).expect("only a zero byte cannot be quoted").into_owned()
 }
 
 /// The start of a command line that runs `kvorum undo`.
@@ -94,12 +94,6 @@ pub(crate) fn readable_bytes(bytes: u64) -> String {
     }
 }
 
-/// Quotes text unless it has only letters, digits and the characters of `plain`.
-fn quoted(text: &str, plain: &str) -> String {
-    let is_plain = text.chars().all(|c| c.is_ascii_alphanumeric() || plain.contains(c));
-    if is_plain { text.to_owned() } else { format!("'{}'", text.replace('\'', r"'\''")) }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -114,6 +108,6 @@ mod tests {
     #[test]
     fn paths_are_one_word() {
         let words = ["/data", "-d", "Ada's $HOME"].map(|path| shell_word(Path::new(path)));
-        assert_eq!(words, ["/data", "./-d", r"'Ada'\''s $HOME'"]);
+        assert_eq!(words, ["/data", "./-d", r#""Ada's "'$HOME'"#]);
     }
 }

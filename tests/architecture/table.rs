@@ -21,7 +21,7 @@ pub(crate) const LAYERS: &[Layer] = &[
     // The dump and the append-only files of `redis-server`.
     (
         "redis_files",
-        "import config service raft directory snapshot commands rdb store wal clock model disk boxed",
+        "import config service raft directory snapshot commands rdb store wal clock model text disk boxed",
     ),
     // Tools that talk to servers. They take options and return reports: only `cli` prints.
     ("import", "client directory snapshot bucket commands rdb store clock model disk"),

@@ -85,7 +85,10 @@ pub(super) fn command(rule: &Value, server: &Server) -> String {
     let database = rule["database"].as_u64().map(|number| format!(" --database {number}"));
     // After a space, a prefix that starts with a dash would be an option.
     let prefix = prefix(rule).map(|word| {
-        format!(" --prefix{}{word}", if word.trim_start_matches('\'').starts_with('-') { '=' } else { ' ' })
+        format!(
+            " --prefix{}{word}",
+            if word.trim_start_matches(['\'', '"']).starts_with('-') { '=' } else { ' ' }
+        )
     });
     let (database, prefix) = (database.unwrap_or_default(), prefix.unwrap_or_default());
     format!("kvorum shard place{database}{prefix} {}{}", shell_quoted(mode(rule)), server.options())

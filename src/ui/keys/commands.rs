@@ -9,6 +9,7 @@ use base64::engine::general_purpose::STANDARD;
 
 use crate::model::{Database, Key, Kind};
 use crate::service::protect_command;
+use crate::text::shell_quoted;
 use crate::ui::context::{Context, Redis};
 use crate::ui::fields::{link, segment};
 use crate::ui::visit::Visit;
@@ -91,8 +92,8 @@ pub(super) fn commands(
         None => "--data-binary @FILE".to_owned(),
     };
     let mut commands = vec![
-        command("Read with curl", format!("{curl} {}", quote(&reading))),
-        command("Write with curl", format!("{curl} -X PUT {data} {}", quote(&writing))),
+        command("Read with curl", format!("{curl} {}", shell_quoted(&reading))),
+        command("Write with curl", format!("{curl} -X PUT {data} {}", shell_quoted(&writing))),
     ];
     if writing.len() > MAX_URL_BYTES {
         commands.clear();
@@ -173,7 +174,7 @@ fn redis_cli(Server { origin, redis, needs_token }: Server<'_>, database: Databa
 /// Bytes as one word for bash; `None` if no word can hold them.
 fn quoted(bytes: &[u8]) -> Option<String> {
     match str::from_utf8(bytes) {
-        Ok(text) if text.chars().all(is_plain) => Some(quote(text)),
+        Ok(text) if text.chars().all(is_plain) => Some(shell_quoted(text)),
         _ if bytes.contains(&0) => None,
         _ => {
             let mut word = "$'".to_owned();
@@ -187,14 +188,6 @@ fn quoted(bytes: &[u8]) -> Option<String> {
             Some(word + "'")
         }
     }
-}
-
-fn quote(text: &str) -> String {
-    let is_safe = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.:/@%+=,".contains(&byte);
-    if !text.is_empty() && text.bytes().all(is_safe) {
-        return text.to_owned();
-    }
-    format!("'{}'", text.replace('\'', r"'\''"))
 }
 
 #[cfg(test)]
@@ -222,10 +215,10 @@ mod tests {
         assert_eq!(
             texts("http://localhost:8080", 6_379, b"a b/c", b"it's", Some(500)),
             [
-                "curl http://localhost:8080/v1/kv/a%20b%2Fc",
-                r"curl -X PUT --data-raw 'it'\''s' 'http://localhost:8080/v1/kv/a%20b%2Fc?ttl_ms=500'",
+                "curl 'http://localhost:8080/v1/kv/a%20b%2Fc'",
+                r#"curl -X PUT --data-raw "it's" 'http://localhost:8080/v1/kv/a%20b%2Fc?ttl_ms=500'"#,
                 "redis-cli GET 'a b/c'",
-                r"redis-cli SET 'a b/c' 'it'\''s' PX 500",
+                r#"redis-cli SET 'a b/c' "it's" PX 500"#,
             ]
         );
         assert_eq!(

@@ -106,7 +106,7 @@ fn suggested_rules_can_be_pasted() {
     let admission = accepted(&post(&nodes[0], "/v1/shards", &json!({ "address": address, "dry_run": true })));
 
     let commands: Vec<_> = stderr.lines().filter(|line| line.starts_with("  kvorum shard place")).collect();
-    assert!(commands.len() == 2 && stderr.contains(r"--prefix='-it'\''s$HOME;:'"), "{stderr}");
+    assert!(commands.len() == 2 && stderr.contains(r#"--prefix="-it's"'$HOME;:'"#), "{stderr}");
     let directory = Path::new(program(&[]).get_program()).parent().expect("a directory").to_owned();
     let mut shell = Command::new("/bin/sh");
     let pasted = shell.env_clear().env("PATH", directory).args(["-ec", &commands.join("\n")]).output();
