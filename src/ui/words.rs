@@ -3,47 +3,17 @@
 use chrono::{DateTime, Utc};
 
 use crate::model::Timestamp;
+pub(super) use crate::text::{grouped as number, readable_bytes as size};
 
 const SECOND_MS: u64 = 1_000;
 const MINUTE_MS: u64 = 60 * SECOND_MS;
 const HOUR_MS: u64 = 60 * MINUTE_MS;
 const DAY_MS: u64 = 24 * HOUR_MS;
 
-/// A number with its thousands apart: `18,377`.
-pub(super) fn number(number: u64) -> String {
-    let digits = number.to_string();
-    let mut text = String::with_capacity(digits.len() + digits.len() / 3);
-    for (at, digit) in digits.chars().enumerate() {
-        if at > 0 && (digits.len() - at).is_multiple_of(3) {
-            text.push(',');
-        }
-        text.push(digit);
-    }
-    text
-}
-
 /// A number of things: `1 key`, `1,204 keys`.
 pub(super) fn count(count: u64, thing: &str) -> String {
     let plural = if count == 1 { "" } else { "s" };
     format!("{} {thing}{plural}", number(count))
-}
-
-/// A size: `312 B`, `1.2 KiB`.
-pub(super) fn size(bytes: u64) -> String {
-    let mut size = bytes as f64;
-    let mut units = ["KiB", "MiB", "GiB", "TiB"].into_iter();
-    let mut unit = None;
-    while size >= 1_024.0
-        && let Some(next) = units.next()
-    {
-        size /= 1_024.0;
-        unit = Some(next);
-    }
-    match unit {
-        None => format!("{bytes} B"),
-        Some(unit) if size < 10.0 => format!("{size:.1} {unit}"),
-        Some(unit) => format!("{size:.0} {unit}"),
-    }
 }
 
 /// A span of time by its two largest units: `3 d 4 h`, `28 min 04 s`. A part of a second counts as a whole one.
@@ -161,8 +131,8 @@ mod tests {
         assert_eq!([0, 999, 1_000, 1_204_331].map(number), ["0", "999", "1,000", "1,204,331"]);
         assert_eq!([count(1, "key"), count(2_000, "key")], ["1 key", "2,000 keys"]);
         assert_eq!(
-            [0, 1_023, 1_234, 312 << 10, 512 << 20, u64::MAX].map(size),
-            ["0 B", "1023 B", "1.2 KiB", "312 KiB", "512 MiB", "16777216 TiB"]
+            [1, 1_023, 1_234, 312 << 10, 512 << 20, u64::MAX].map(size),
+            ["1 byte", "1023 bytes", "1.2 KiB", "312.0 KiB", "512.0 MiB", "16777216.0 TiB"]
         );
     }
 

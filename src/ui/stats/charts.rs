@@ -163,6 +163,6 @@ mod tests {
             Unit::Millis.written(1.94),
             Unit::Bytes.written(536_870_912.0),
         ];
-        assert_eq!(written, ["1,204", "0 /s", "0.2 /s", "12,480 /s", "94.2 %", "1.9 ms", "512 MiB"]);
+        assert_eq!(written, ["1,204", "0 /s", "0.2 /s", "12,480 /s", "94.2 %", "1.9 ms", "512.0 MiB"]);
     }
 }
