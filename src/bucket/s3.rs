@@ -9,6 +9,7 @@ use object_store::{BackoffConfig, RetryConfig};
 
 use super::transport::Transport;
 use crate::http_client::cause;
+use crate::text::parse_millis;
 
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(30);
 const MAX_RETRIES: usize = 4;
@@ -39,8 +40,9 @@ pub(super) fn client(bucket: &str, checksum: Option<Checksum>) -> Result<AmazonS
         .filter(|(name, value)| name.starts_with("AWS_") && !value.is_empty())
         .collect();
     check(&variables)?;
-    let timeout =
-        variables.get("AWS_TIMEOUT").map_or(Ok(DEFAULT_TIMEOUT), |text| humantime::parse_duration(text));
+    let timeout = variables
+        .get("AWS_TIMEOUT")
+        .map_or(Ok(DEFAULT_TIMEOUT), |text| parse_millis(text).map(Duration::from_millis));
     let timeout = timeout.map_err(|_| "AWS_TIMEOUT: expected a duration, such as 30s")?;
     let mut builder = AmazonS3Builder::new();
     if let Some(checksum) = checksum {

@@ -4,6 +4,7 @@ use clap::Args;
 
 use crate::clock::{Clock, SystemClock};
 use crate::model::{Timestamp, Ttl};
+use crate::text::parse_millis;
 
 /// How long a key lives after it is written.
 #[derive(Args, Clone, Copy, Debug)]
@@ -22,27 +23,7 @@ impl TimeToLive {
 
 /// Reads a time to live with its unit.
 pub(crate) fn ttl(text: &str) -> Result<Ttl, String> {
-    Ttl::from_millis(millis(text)?).map_err(|error| error.to_string())
-}
-
-/// Parses a duration with its unit, such as `30s` or `1h30m`, into milliseconds.
-pub(crate) fn millis(text: &str) -> Result<u64, String> {
-    const EXPECTED: &str = "expected a number with a unit (ms, s, m, h, d), as in 30s";
-    const TOO_LONG: &str = "duration is too long";
-    // humantime reads `5M` as five months, but it is usually a typo for five minutes.
-    if text.contains('M') {
-        return Err(EXPECTED.to_owned());
-    }
-    // humantime counts `ms` in 64-bit nanoseconds, which overflow below the maximum TTL.
-    let digits = text.strip_suffix("ms").filter(|digits| !digits.starts_with('+'));
-    if let Some(millis) = digits.and_then(|digits| digits.parse::<u64>().ok()) {
-        return Ok(millis);
-    }
-    let duration = humantime::parse_duration(text).map_err(|_| EXPECTED.to_owned())?;
-    if !duration.subsec_nanos().is_multiple_of(1_000_000) {
-        return Err("duration must be a whole number of milliseconds".to_owned());
-    }
-    u64::try_from(duration.as_millis()).map_err(|_| TOO_LONG.to_owned())
+    Ttl::from_millis(parse_millis(text)?).map_err(|error| error.to_string())
 }
 
 /// A time for people, in the largest unit that leaves a number of two digits or more.
@@ -63,9 +44,7 @@ pub(crate) fn shown(millis: u64) -> String {
 /// A time with its zone as in RFC 3339, or a duration before now.
 pub(crate) fn past(text: &str) -> Result<Timestamp, String> {
     let absolute = chrono::DateTime::parse_from_rfc3339(text.trim()).ok();
-    let ago = || {
-        Some(SystemClock.wall().0.saturating_sub(humantime::parse_duration(text).ok()?.as_millis() as u64))
-    };
+    let ago = || Some(SystemClock.wall().0.saturating_sub(parse_millis(text).ok()?));
     let millis = absolute.and_then(|time| u64::try_from(time.timestamp_millis()).ok()).or_else(ago);
     millis
         .map(Timestamp)
@@ -99,6 +78,15 @@ mod tests {
         {
             assert!(ttl(text).is_err(), "{text:?}");
         }
+    }
+
+    /// Goal: a time in the past has the units of a TTL, so `5M` is not five months ago.
+    #[test]
+    fn the_past_has_the_same_units() {
+        let at = past("5m").expect("a duration");
+        assert!((300_000..360_000).contains(&SystemClock.wall().millis_since(at)), "{at:?}");
+        assert_eq!(past("1970-01-01T00:00:01Z"), Ok(Timestamp(1_000)));
+        assert!(past("5M").is_err() && past("1h5M").is_err());
     }
 
     /// Goal: people see a short number with its unit, never rounded up to a time that is not left.

@@ -4,8 +4,7 @@ use std::ops::Range;
 use std::str::FromStr;
 use std::time::Duration;
 
-use crate::cli::time;
-use crate::text::parse_size;
+use crate::text::{parse_millis, parse_size};
 
 /// Longest value of a load.
 const MAX_VALUE_BYTES: u64 = 64 << 20;
@@ -21,7 +20,7 @@ impl FromStr for Time {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Time, String> {
-        let time = Duration::from_millis(time::millis(text)?);
+        let time = Duration::from_millis(parse_millis(text)?);
         if time.is_zero() || time > MAX_DURATION {
             return Err("duration must be between 1ms and 30d".to_owned());
         }

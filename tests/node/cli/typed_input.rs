@@ -135,6 +135,27 @@ fn an_existing_path_is_not_trimmed() {
     assert!(shown().contains(r#"dir = "state\r""#));
 }
 
+/// Goal: `5M`, a typo for five minutes, means five months nowhere.
+#[test]
+fn every_duration_has_the_same_units() {
+    let home = Workspace::new();
+    for line in ["set k v --ttl 5M", "undo --at 5M", "backup file --data-dir data --at 5M", "bench -d 5M"] {
+        assert!(home.run(line, 2).contains("invalid value '5M'"), "{line}");
+    }
+    let variables = [
+        ("AWS_TIMEOUT", "5M"),
+        ("AWS_ENDPOINT_URL", "http://127.0.0.1:1"),
+        ("AWS_ACCESS_KEY_ID", "id"),
+        ("AWS_SECRET_ACCESS_KEY", "key"),
+    ];
+    let output =
+        home.command("snapshot verify s3://bucket/a.backup").envs(variables).output().expect("it runs");
+    assert!(
+        String::from_utf8_lossy(&output.stderr).contains("AWS_TIMEOUT: expected a duration"),
+        "{output:?}"
+    );
+}
+
 /// Goal: an error names the cause without the password.
 #[test]
 fn errors_show_no_password() {
