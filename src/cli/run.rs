@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use clap::builder::{PathBufValueParser, Resettable, TypedValueParser};
 use clap::{CommandFactory, FromArgMatches};
 
+use super::arguments::help::with_groups;
 use super::arguments::root::{Arguments, Command};
 use super::commands::{
     accounts, analyze, backup, bucket, cluster, command, evict, export, files, generate, keys, lifecycle,
@@ -26,7 +27,7 @@ pub fn run() -> Exit {
         output::notice("the flags and the configuration file of Redis follow `kvorum redis-server`");
         return Exit::Usage;
     }
-    let matches = with_clean_variables(Arguments::command()).get_matches_from(line);
+    let matches = with_clean_variables(with_groups(Arguments::command())).get_matches_from(line);
     let json = wants_json(&matches);
     let arguments = Arguments::from_arg_matches(&matches);
     let arguments = arguments.unwrap_or_else(|error| error.exit());

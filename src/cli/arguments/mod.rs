@@ -7,6 +7,7 @@ pub(super) mod cluster;
 pub(super) mod database;
 pub(super) mod evict;
 pub(super) mod generate;
+pub(super) mod help;
 pub(super) mod home;
 pub(super) mod import;
 pub(super) mod keys;

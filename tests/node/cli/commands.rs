@@ -222,6 +222,19 @@ fn usage() {
     assert_eq!(said(&program(&["--version"]).output().expect("it runs")).1, 0);
 }
 
+/// Goal: each way to ask for help leads with the ten commands of daily use, and has no colours in a pipe.
+#[test]
+fn the_help_leads_with_daily_commands() {
+    for word in ["--help", "-h", "help"] {
+        let (help, status) = said(&program(&[word]).output().expect("it runs"));
+        let group = help.split("\n\n").nth(2).and_then(|group| group.strip_prefix("Common commands:\n"));
+        let names = group.expect(&help).lines().filter_map(|line| line.split_whitespace().next());
+        assert_eq!(Vec::from_iter(names).join(" "), "serve get set del ttl keys watch command stats cluster");
+        assert!(help.contains("\nAccounts:\n  login ") && help.contains("--data-dir <DIR>"), "{help}");
+        assert!(status == 0 && !help.contains('\u{1b}'), "{help}");
+    }
+}
+
 /// Goal: `config check` finds mistakes, and `config show` prints the effective settings as a usable file.
 #[test]
 fn config_check_and_show() {
