@@ -114,6 +114,8 @@ fn decoded(line: &[u8]) -> Vec<u8> {
 
 /// Whether a line is a comment. A generated secret may begin with `#` too, so the rest of the line decides.
 fn is_comment(line: &[u8], is_alone: bool) -> bool {
+    // UTF-16 without a byte order mark counts as binary, but its comments must not become secrets.
+    let line: Vec<u8> = line.iter().copied().filter(|byte| *byte != 0).collect();
     let Some(rest) = line.strip_prefix(b"#") else { return false };
     let is_prose = rest.contains(&b' ') && !rest.iter().any(|byte| byte.is_ascii_control() && *byte != b'\t');
     let is_divider = rest.iter().all(u8::is_ascii_punctuation);
@@ -176,6 +178,9 @@ mod tests {
                 loaded(format!("\u{feff}{comment}\r\n0123456789abcdef\r\n").as_bytes()).expect(comment);
             assert_eq!(secret.sent().as_deref(), Some(&b"0123456789abcdef"[..]), "{comment}");
             assert!(!secret.accepts(Some(comment.as_bytes())), "{comment}");
+            let unmarked = |text: &str| Vec::from_iter(text.encode_utf16().flat_map(u16::to_be_bytes));
+            let secret = loaded(&unmarked(&format!("{comment}\n0123456789abcdef"))).expect(comment);
+            assert_eq!(secret.sent(), Some(unmarked("0123456789abcdef")), "{comment}");
         }
         assert!(loaded(b"# put the secret below this line\n").is_err());
     }
