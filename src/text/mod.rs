@@ -8,6 +8,7 @@
 mod display;
 mod duration;
 mod file;
+pub(crate) mod percent;
 mod size;
 mod variable;
 

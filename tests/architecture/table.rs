@@ -63,7 +63,7 @@ pub(crate) const LAYERS: &[Layer] = &[
     // Object stores and directories, as places for backups.
     ("bucket", "http_client certificate model text disk"),
     ("history", "clock model disk telemetry"),
-    ("telemetry", "http_client certificate disk shutdown"),
+    ("telemetry", "http_client certificate text disk shutdown"),
     ("http_client", "certificate disk"),
     ("certificate", "model text disk"),
     // The sizes of files and buffers, as functions of the machine and the data.

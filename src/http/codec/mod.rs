@@ -10,7 +10,6 @@ mod etag;
 mod fields;
 mod params;
 mod payload;
-pub(crate) mod percent;
 mod pieces;
 mod preconditions;
 mod problem;

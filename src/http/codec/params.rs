@@ -4,11 +4,11 @@ use poem::{Request, RequestBody};
 use poem_openapi::registry::{MetaParamIn, MetaSchema, MetaSchemaRef};
 use poem_openapi::{ApiExtractor, ApiExtractorType, ExtractParamOptions};
 
-use super::percent;
 use super::problem::Refusal;
 use crate::model::limits::MAX_DEADLINE_MS;
 use crate::model::{Database, Key, Kind, Ttl};
 use crate::service::{Consistencies, Consistency};
+use crate::text::percent;
 
 /// Where the paths of single keys begin.
 pub(crate) const KEYS: &str = "/v1/kv/";

@@ -6,10 +6,11 @@ use poem_openapi::registry::{MetaParamIn, MetaSchema};
 use poem_openapi::types::Base64;
 
 use super::keys::text_or_base64;
-use crate::http::codec::{Parameter, Refusal, Text, percent, query};
+use crate::http::codec::{Parameter, Refusal, Text, query};
 use crate::model::limits::MAX_NAME_BYTES;
 use crate::model::{Access, Grant, Permissions, Role, UserName};
 use crate::service::{Audit, Error, NewUser, UserChange, UserView};
+use crate::text::percent;
 
 /// Where the paths of single users begin.
 const USERS: &str = "/v1/users/";

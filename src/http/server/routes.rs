@@ -7,7 +7,8 @@ use poem_openapi::OpenApi;
 use poem_openapi::registry::{MetaOperation, MetaParamIn};
 
 use crate::http::api::operations::is_upstash;
-use crate::http::codec::{Coding, Refusal, pairs, percent, title};
+use crate::http::codec::{Coding, Refusal, pairs, title};
+use crate::text::percent;
 
 /// The names of commands in metrics, and the operations behind each. The service's own counts have the same names.
 const COMMANDS: [(&str, &[&str]); 14] = [

@@ -24,9 +24,10 @@ use tokio::time::timeout;
 
 use super::replies::{Encoding, Reply, error_text};
 use crate::commands::{Requests, Token, Tokens, error_code};
-use crate::http::codec::{Parameter, Refusal, percent};
+use crate::http::codec::{Parameter, Refusal};
 use crate::http::documents::{event_stream, event_stream_meta};
 use crate::service::{RedisSessions, Requester};
+use crate::text::percent;
 
 /// A silent subscription sends a comment this often, because proxies and clients close idle responses.
 const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(15);

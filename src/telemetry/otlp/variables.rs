@@ -8,6 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::{OsStr, OsString};
 use std::time::Duration;
 
+use crate::text::percent;
+
 /// The variables that are not empty, and the warnings about them.
 pub(super) struct Variables<'a> {
     values: BTreeMap<&'a str, &'a OsStr>,
@@ -77,23 +79,7 @@ pub(super) fn pairs(text: &str) -> Option<Vec<(String, String)>> {
     let pair = |entry: &str| {
         let (name, value) = entry.split_once('=')?;
         let name = name.trim();
-        (!name.is_empty()).then(|| Some((name.to_owned(), decoded(value.trim())?)))?
+        (!name.is_empty()).then(|| Some((name.to_owned(), percent::decode_text(value.trim())?)))?
     };
     entries.map(pair).collect()
-}
-
-fn decoded(text: &str) -> Option<String> {
-    let mut bytes = Vec::with_capacity(text.len());
-    let mut rest = text.as_bytes();
-    while let Some((first, after)) = rest.split_first() {
-        rest = after;
-        if *first == b'%' {
-            let (digits, after) = rest.split_at_checked(2)?;
-            bytes.push(u8::from_str_radix(str::from_utf8(digits).ok()?, 16).ok()?);
-            rest = after;
-        } else {
-            bytes.push(*first);
-        }
-    }
-    String::from_utf8(bytes).ok()
 }

@@ -1,25 +1,19 @@
 //! Strict percent-encoding: a `%` without two hexadecimal digits after it is an error, not a literal `%`.
 
+use std::borrow::Cow;
+
+use percent_encoding::percent_decode_str;
+
 /// The bytes that `text` stands for; `None` if an encoded byte is malformed.
-pub(super) fn decode(text: &str) -> Option<Vec<u8>> {
-    let mut bytes = Vec::with_capacity(text.len());
-    let mut rest = text.as_bytes().iter();
-    while let Some(&byte) = rest.next() {
-        bytes.push(match byte {
-            b'%' => digit(*rest.next()?)? << 4 | digit(*rest.next()?)?,
-            byte => byte,
-        });
-    }
-    Some(bytes)
+pub(crate) fn decode(text: &str) -> Option<Vec<u8>> {
+    let is_escape =
+        |rest: &str| matches!(rest.as_bytes(), [a, b, ..] if a.is_ascii_hexdigit() && b.is_ascii_hexdigit());
+    text.split('%').skip(1).all(is_escape).then(|| Cow::from(percent_decode_str(text)).into_owned())
 }
 
 /// [`decode`], for text.
 pub(crate) fn decode_text(text: &str) -> Option<String> {
     String::from_utf8(decode(text)?).ok()
-}
-
-fn digit(byte: u8) -> Option<u8> {
-    char::from(byte).to_digit(16).and_then(|digit| u8::try_from(digit).ok())
 }
 
 #[cfg(test)]
