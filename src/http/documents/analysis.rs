@@ -38,6 +38,7 @@ pub(crate) struct AnalysisBody {
     /// The 20 largest keys, largest first.
     largest: Vec<KeyBody>,
     /// The `cursor` parameter for the next step, or null after the last step.
+    #[oai(nullable)]
     cursor: Option<String>,
     /// Estimated share of the database that this step and the earlier ones have covered, from 0 to 100.
     progress_percent: u8,

@@ -26,6 +26,7 @@ pub(crate) struct ClusterBody {
     /// Raft term of the responding node.
     term: u64,
     /// Leader ID, or null if no leader is known.
+    #[oai(nullable)]
     leader: Option<u64>,
     /// True if the view comes from the leader, false if it is the responding node's local view.
     told_by_leader: bool,
@@ -42,6 +43,7 @@ pub(crate) struct ClusterBody {
     /// Index of the last entry applied by the responding node.
     applied_index: u64,
     /// Latest state hash of the responding node, or null before the first one.
+    #[oai(nullable)]
     state_hash: Option<StateHash>,
     /// Number of state hash mismatches that the responding node detected as leader.
     state_hash_mismatches: u64,
@@ -87,24 +89,34 @@ struct Member {
     /// the majority, out of service) or `unknown`.
     state: String,
     /// Cause of the state `silent`, `stuck`, `full` or `diverged`.
+    #[oai(nullable)]
     reason: Option<String>,
     /// Milliseconds since the member's last response, or the leader's election if later. A pause of heartbeats does not count.
+    #[oai(nullable)]
     silent_ms: Option<u64>,
     /// Index of the last entry replicated to the member.
+    #[oai(nullable)]
     matched_index: Option<u64>,
     /// Index of the last entry applied by the member.
+    #[oai(nullable)]
     applied_index: Option<u64>,
     /// Replication lag in log entries.
+    #[oai(nullable)]
     lag_entries: Option<u64>,
     /// Highest feature level that the member supports.
+    #[oai(nullable)]
     max_level: Option<u16>,
     /// Last log index at which the member's state hash was verified.
+    #[oai(nullable)]
     agreed_index: Option<u64>,
     /// Free space on the member's data disk, in bytes.
+    #[oai(nullable)]
     free_disk_bytes: Option<u64>,
     /// Usual time of a sync of the member's log, in microseconds. While its disk hangs, the wait so far.
+    #[oai(nullable)]
     sync_us: Option<u64>,
     /// Round trip of the leader's last heartbeat, in microseconds. Null for the leader.
+    #[oai(nullable)]
     round_trip_us: Option<u64>,
     /// Names what needs attention, such as a slow disk or link. Absent otherwise.
     #[oai(skip_serializing_if_is_none)]

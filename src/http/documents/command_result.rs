@@ -34,6 +34,7 @@ struct ResultBody {
     /// `bin` in MessagePack. An error inside the reply of a script is `{"error_reply": "..."}`. A map with a key
     /// that is not valid UTF-8, or with the only key `value_base64` or `error_reply`, is a list of `[key, value]`
     /// pairs.
+    #[oai(nullable)]
     result: Value,
 }
 

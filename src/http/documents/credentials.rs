@@ -50,8 +50,10 @@ pub(crate) struct PasswordBody {
 #[oai(rename = "Me")]
 pub(crate) struct MeBody {
     /// Authenticated user, or null if the request needed no authentication.
+    #[oai(nullable)]
     user: Option<UserBody>,
     /// Session or token used for the request, or null if there is none.
+    #[oai(nullable)]
     credential: Option<CredentialBody>,
 }
 
@@ -80,6 +82,7 @@ pub(crate) struct CredentialBody {
     /// Time of the last recorded use. Token use is recorded once a day.
     used_at: u64,
     /// Expiration time if the credential is not used again, or null if it never expires.
+    #[oai(nullable)]
     ends_at: Option<u64>,
     /// True if the current request uses this credential.
     is_current: bool,

@@ -63,12 +63,15 @@ struct PointBody {
     /// True if the node was the leader.
     leads: bool,
     /// Leader ID, or null if no leader was known.
+    #[oai(nullable)]
     leader: Option<u64>,
     /// Maximum accounted bytes; 0 means unlimited.
     max_bytes: u64,
     /// Request latency, or null if there were no requests.
+    #[oai(nullable)]
     requests: Option<PercentilesBody>,
     /// WAL sync latency, or null if there were no syncs.
+    #[oai(nullable)]
     syncs: Option<PercentilesBody>,
 }
 

@@ -241,8 +241,10 @@ impl ApiResponse for Removed {
 #[oai(rename = "Countdown")]
 pub(crate) struct CountdownBody {
     /// Remaining TTL in milliseconds, or null if the key has no TTL.
+    #[oai(nullable)]
     ttl_ms: Option<u64>,
     /// Expiration time in Unix milliseconds, or null if the key has no TTL.
+    #[oai(nullable)]
     expires_at: Option<u64>,
     /// Current version of the key. The ETag starts with it. Changing the TTL assigns a new version.
     version: u64,

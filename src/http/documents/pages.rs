@@ -21,6 +21,7 @@ pub(crate) struct PageBody {
     /// Keys in this page, unordered.
     items: Vec<ItemBody>,
     /// The `cursor` parameter for the next page, or null on the last page.
+    #[oai(nullable)]
     cursor: Option<String>,
     /// The `after` parameter of a watch that misses no change of this page or of later pages.
     position: String,

@@ -40,6 +40,7 @@ pub(crate) struct PrefixDeletedBody {
     /// Number of keys that this request deleted.
     keys: u64,
     /// The `cursor` field for the next request, or null if no key is left.
+    #[oai(nullable)]
     cursor: Option<String>,
 }
 

@@ -19,6 +19,7 @@ pub(crate) struct ShardsBody {
     /// Maximum rate of a move in bytes per second; 0 means no limit.
     rate_bytes: u64,
     /// Why the last plan ended early, or null.
+    #[oai(nullable)]
     failure: Option<String>,
     /// The placement rules, the most specific first.
     rules: Vec<RuleBody>,
@@ -54,12 +55,16 @@ struct ShardBody {
     /// The hash slots.
     ranges: Vec<RangeBody>,
     /// Leader ID, or null if the shard is down.
+    #[oai(nullable)]
     leader: Option<u64>,
     /// Number of keys, or null if the shard is down.
+    #[oai(nullable)]
     keys: Option<u64>,
     /// Accounted bytes, or null if the shard is down.
+    #[oai(nullable)]
     bytes: Option<u64>,
     /// Memory limit; 0 means no limit. Null if the shard is down.
+    #[oai(nullable)]
     max_bytes: Option<u64>,
     /// The members of the shard.
     members: Vec<AddressBody>,
@@ -84,6 +89,7 @@ struct AddressBody {
     /// Peer address.
     address: String,
     /// Address for Redis Cluster clients, or null.
+    #[oai(nullable)]
     redis_address: Option<String>,
 }
 
@@ -138,6 +144,7 @@ pub(crate) struct AdmissionBody {
     readmitted: bool,
     /// For the second shard: atomic requests of the last one to two hours that would now fail with `cross-slot`.
     /// Otherwise null.
+    #[oai(nullable)]
     cross_slot_requests: Option<u64>,
     /// The placement rules that would let those requests pass. Set them before you add the shard.
     suggested_rules: Vec<RuleBody>,

@@ -110,8 +110,10 @@ struct Wal {
     /// Number of segment files.
     segments: u64,
     /// Index of the first entry, or null if the log is empty.
+    #[oai(nullable)]
     first_index: Option<u64>,
     /// Index of the last entry, or null if the log is empty.
+    #[oai(nullable)]
     last_index: Option<u64>,
     /// Number of disk syncs since the node started.
     syncs: u64,
@@ -134,6 +136,7 @@ struct Raft {
     /// Current Raft term.
     term: u64,
     /// Leader ID, or null if no leader is known.
+    #[oai(nullable)]
     leader: Option<u64>,
     /// Index of the last log entry.
     last_log_index: u64,
@@ -151,6 +154,7 @@ struct Raft {
     clock_offset_ms: i64,
     /// Wall clock of a majority of the voters minus cluster time, in milliseconds; 0 if they are within a second. All absolute
     /// times are converted by it. Null until a leader has sent it.
+    #[oai(nullable)]
     voters_clock_offset_ms: Option<i64>,
     /// True if the node is ready to serve requests.
     ready: bool,

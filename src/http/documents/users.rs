@@ -97,6 +97,7 @@ pub(crate) struct UsersBody {
     /// Users in this page.
     items: Vec<UserBody>,
     /// The `after` parameter for the next page, or null on the last page.
+    #[oai(nullable)]
     after: Option<String>,
 }
 

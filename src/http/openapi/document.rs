@@ -1,7 +1,6 @@
 //! The OpenAPI document, made from the code; `openapi/openapi.json` is its copy in the repository.
 //!
-//! poem-openapi describes the operations. This module adds the codes behind each status, an example of each error, and
-//! the fields that may be null.
+//! poem-openapi describes the operations. This module adds the codes behind each status, and an example of each error.
 
 use std::time::Duration;
 

@@ -47,11 +47,12 @@ fn standardize_format(schema: &mut Map<String, Value>) {
     schema.insert("format".to_owned(), json!(standard));
 }
 
-/// poem-openapi writes a described reference as `allOf` with the description as a second part. Generators take that for
-/// a new type.
+/// poem-openapi writes a described reference as `allOf` with a second part that repeats its description and
+/// `nullable`. Generators take that for a new type.
 fn simplify_reference(schema: &mut Map<String, Value>) {
     let Some(parts) = schema.get_mut("allOf").and_then(Value::as_array_mut) else { return };
-    parts.retain(|part| part.as_object().is_some_and(|part| part.keys().any(|name| name != "description")));
+    let is_repeated = |name: &String| name == "description" || name == "nullable";
+    parts.retain(|part| part.as_object().is_some_and(|part| !part.keys().all(is_repeated)));
 }
 
 fn visit(value: &mut Value, change: &mut dyn FnMut(&mut Value)) {

@@ -1,5 +1,5 @@
-//! Additions to the schemas that poem-openapi cannot express: fields that may be null, closed objects, fields of which
-//! exactly one is there, whole numbers beyond 2^53.
+//! Additions to the schemas that poem-openapi cannot express: closed objects, fields of which exactly one is there,
+//! whole numbers beyond 2^53.
 
 use serde_json::{Value, json};
 
@@ -7,46 +7,6 @@ use crate::http::codec::{BYTES_FIELD, Parameter};
 use crate::http::documents::Cursor;
 use crate::model::limits::{MAX_DEADLINE_MS, MAX_KEY_BYTES, MAX_RULE_PREFIX_BYTES};
 use crate::model::{Database, Policy, Setting, SettingType, SettingValue};
-
-/// Fields of answers that may be null.
-const NULLABLE: [(&str, &str); 36] = [
-    ("Analysis", "cursor"),
-    ("CommandResult", "result"),
-    ("Credential", "ends_at"),
-    ("Me", "credential"),
-    ("Me", "user"),
-    ("Users", "after"),
-    ("Point", "leader"),
-    ("Point", "requests"),
-    ("Point", "syncs"),
-    ("Countdown", "ttl_ms"),
-    ("Countdown", "expires_at"),
-    ("Wal", "first_index"),
-    ("Wal", "last_index"),
-    ("Raft", "leader"),
-    ("Raft", "voters_clock_offset_ms"),
-    ("Page", "cursor"),
-    ("PrefixDeleted", "cursor"),
-    ("Cluster", "leader"),
-    ("Cluster", "state_hash"),
-    ("Member", "reason"),
-    ("Member", "silent_ms"),
-    ("Member", "matched_index"),
-    ("Member", "applied_index"),
-    ("Member", "lag_entries"),
-    ("Member", "max_level"),
-    ("Member", "agreed_index"),
-    ("Member", "free_disk_bytes"),
-    ("Member", "sync_us"),
-    ("Member", "round_trip_us"),
-    ("Shards", "failure"),
-    ("Shard", "leader"),
-    ("Shard", "keys"),
-    ("Shard", "bytes"),
-    ("Shard", "max_bytes"),
-    ("ShardMember", "redis_address"),
-    ("Admission", "cross_slot_requests"),
-];
 
 /// Objects in requests that allow no other fields.
 const CLOSED: [&str; 21] = [
@@ -101,9 +61,6 @@ const UNSIGNED: [(&str, &str, u64); 5] = [
 /// Completes `components.schemas`.
 pub(super) fn complete(schemas: &mut Value) {
     close_unions(schemas);
-    for (schema, field) in NULLABLE {
-        schemas[schema]["properties"][field]["nullable"] = json!(true);
-    }
     for schema in CLOSED {
         schemas[schema]["additionalProperties"] = json!(false);
     }
