@@ -6,7 +6,7 @@
 //!             stop:  idle connections end, busy ones after their request, the rest after `patience`
 //! ```
 //!
-//! This floor knows no protocol.
+//! This floor serves no protocol itself.
 
 mod connection_watch;
 mod listener;
@@ -14,6 +14,7 @@ mod neighbours;
 mod port;
 mod proxy_protocol;
 mod serve;
+mod server_event;
 mod stalls;
 mod tls;
 
@@ -23,4 +24,5 @@ pub(crate) use neighbours::Neighbours;
 pub(crate) use port::{KEEP_ALIVE, Port};
 pub(crate) use proxy_protocol::{ProxyProtocol, parse_network};
 pub(crate) use serve::{Limits, Protocol, Stopping, serve};
+pub(crate) use server_event::server_event;
 pub(crate) use tls::{ServerTls, TlsFiles};

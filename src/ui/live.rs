@@ -18,16 +18,14 @@ use super::slots::Slot;
 use super::stats::{Latest, Roster, View, values};
 use super::visit::Visit;
 use crate::model::Principal;
+use crate::net::server_event;
 use crate::service::{ClusterStats, Error};
 
 /// Time between two events.
 const BEAT: Duration = Duration::from_secs(1);
 
 /// Milliseconds that a browser waits before it reconnects.
-const RETRY_MS: u32 = 1_000;
-
-/// The last event of a page without a session. An error response would only make the browser retry.
-pub(super) const LOGGED_OUT: &str = "data: {\"isStranger\":true}\n\n";
+const RETRY_MS: &str = "1000";
 
 /// An open page.
 struct Listener {
@@ -49,7 +47,7 @@ struct Listener {
 pub(super) fn events(context: &Arc<Context>, visit: &Visit) -> Result<Response, Error> {
     let kv = context.kv()?;
     if kv.knows(&visit.principal).is_err() {
-        return Ok(response(LOGGED_OUT.into()));
+        return Ok(response(logged_out().into()));
     }
     let slot = context.slot(visit)?;
     let mut beats = interval(BEAT);
@@ -71,6 +69,11 @@ pub(super) fn events(context: &Arc<Context>, visit: &Visit) -> Result<Response, 
         Some((Ok::<_, io::Error>(event), listener))
     });
     Ok(response(Body::from_bytes_stream(events)))
+}
+
+/// The last event of a page without a session. An error response would only make the browser retry.
+pub(super) fn logged_out() -> String {
+    server_event(&[("data", r#"{"isStranger":true}"#)])
 }
 
 /// A stream of events that proxies neither buffer nor compress: both would delay the events.
@@ -95,7 +98,7 @@ impl Listener {
         let kv = self.context.kv().ok()?;
         if kv.knows(&self.principal).is_err() {
             self.is_over = true;
-            return Some(LOGGED_OUT.to_owned());
+            return Some(logged_out());
         }
         let figures = match self.view {
             Some(view) => self.figures(view).await,
@@ -103,9 +106,12 @@ impl Listener {
         };
         let health = self.context.pulse.health(self.context.kv().ok()?).await;
         let news = json!({ "health": told(&health), "figures": figures, "unresponsive": std::mem::take(&mut self.unresponsive), "changes": self.changes.take() });
-        let retry =
-            if std::mem::take(&mut self.is_first) { format!("retry: {RETRY_MS}\n") } else { String::new() };
-        Some(format!("{retry}data: {news}\n\n"))
+        let data = ("data", &*news.to_string());
+        Some(if std::mem::take(&mut self.is_first) {
+            server_event(&[("retry", RETRY_MS), data])
+        } else {
+            server_event(&[data])
+        })
     }
 
     /// The figures since the last event.

@@ -25,6 +25,7 @@ use super::event_texts::EventTexts;
 use super::keys::text_or_base64;
 use crate::http::codec::{EVENTS, Parameter, Refusal, problem, query, query_bytes};
 use crate::model::{Bookmark, Cause, Key, Kind};
+use crate::net::server_event;
 use crate::service::{Error, Event, EventStream, Update, Watcher};
 
 /// Change of a key. In a watch, it is the `data` of an unnamed server-sent event, whose `id` is its position.
@@ -146,16 +147,16 @@ fn frame(update: Result<Update, Error>, texts: &EventTexts) -> Bytes {
     let change = |event: Event| {
         let position = event.position.to_string();
         let data = texts.get(event, |event| EventBody::from(event).to_json_string());
-        ["id: ", &position, "\ndata: ", &data, "\n\n"].concat()
+        server_event(&[("id", &position), ("data", &data)])
     };
     let text = match update {
         Ok(Update { events, position }) if events.is_empty() => {
-            format!("event: progress\nid: {position}\ndata: {{}}\n\n")
+            server_event(&[("event", "progress"), ("id", &position.to_string()), ("data", "{}")])
         }
         Ok(Update { events, .. }) => events.into_iter().map(change).collect(),
         Err(error) => {
             let problem = problem(error.code(), error.to_string(), None);
-            format!("event: error\ndata: {}\n\n", problem.to_json_string())
+            server_event(&[("event", "error"), ("data", &problem.to_json_string())])
         }
     };
     // The memory budget counts the length of a frame, so it must have no spare capacity.

@@ -8,7 +8,6 @@
 //! Clients take each line for an event, and decode no base64 here. So a message with a line break is sent as a JSON string,
 //! which they parse. A message that is not UTF-8 becomes an `error` event with its bytes in base64.
 
-use std::fmt::Write;
 use std::time::Duration;
 
 use base64::Engine;
@@ -26,6 +25,7 @@ use super::replies::{Encoding, Reply, error_text};
 use crate::commands::{Requests, Token, Tokens, error_code};
 use crate::http::codec::{Parameter, Refusal};
 use crate::http::documents::{event_stream, event_stream_meta};
+use crate::net::server_event;
 use crate::service::{RedisSessions, Requester};
 use crate::text::percent;
 
@@ -122,7 +122,7 @@ fn frame(name: &[u8], replies: &[u8]) -> Bytes {
     let mut tokens = Tokens(replies);
     while let Some(reply) = tokens.reply() {
         let data = event(reply).unwrap_or_else(|error| format!("error,{name},{error}"));
-        write!(frame, "data: {data}\n\n").expect("a String takes all that is written");
+        frame += &server_event(&[("data", &data)]);
     }
     // The memory budget counts the length of a frame, so it must have no spare capacity.
     Bytes::from(frame.into_bytes().into_boxed_slice())

@@ -11,6 +11,7 @@ use serde_json::json;
 
 use super::report::Report;
 use super::selection::Selection;
+use crate::net::server_event;
 use crate::service::{Analysis, Error, MAX_STEP_KEYS, Requester};
 use crate::ui::context::Context;
 use crate::ui::live::response;
@@ -50,7 +51,7 @@ pub(in crate::ui) fn steps(context: &Arc<Context>, visit: &Visit) -> Result<Resp
             Err(error) => json!({ "error": sentence(&error.to_string()) }),
         };
         let next = Some(run).filter(|run| done.is_ok() && run.analysis.cursor.is_some());
-        Some((Ok::<_, io::Error>(format!("data: {event}\n\n")), next))
+        Some((Ok::<_, io::Error>(server_event(&[("data", &event.to_string())])), next))
     });
     Ok(response(Body::from_bytes_stream(events)))
 }

@@ -13,10 +13,11 @@ use super::follower::{Follower, HEARTBEAT};
 use super::row::Batch;
 use super::source::Filter;
 use crate::model::{Bookmark, Database};
+use crate::net::server_event;
 use crate::service::{Error, EventStream};
 use crate::ui::context::Context;
 use crate::ui::frame::{Frame, Section, page};
-use crate::ui::live::{LOGGED_OUT, response};
+use crate::ui::live::{logged_out, response};
 use crate::ui::notice::sentence;
 use crate::ui::visit::Visit;
 
@@ -78,7 +79,7 @@ async fn listen(context: &Context, visit: &Visit, filter: Filter) -> Result<Batc
 /// Sends batches of rows until the browser disconnects, its session ends or the node stops.
 pub(in crate::ui) fn stream(context: &Context, visit: &Visit) -> Result<Response, Error> {
     if context.kv()?.knows(&visit.principal).is_err() {
-        return Ok(response(LOGGED_OUT.into()));
+        return Ok(response(logged_out().into()));
     }
     let after = visit.query.text("after").map(str::parse::<Bookmark>).transpose()?;
     let (gate, principal, base) = (Arc::clone(&context.gate), visit.principal, visit.base.clone());
@@ -94,7 +95,7 @@ pub(in crate::ui) fn stream(context: &Context, visit: &Visit) -> Result<Response
                 () = gate.drained() => return None,
             };
             if gate.kv().ok()?.knows(&principal).is_err() {
-                return Some((Ok::<_, io::Error>(LOGGED_OUT.to_owned()), None));
+                return Some((Ok::<_, io::Error>(logged_out()), None));
             }
             let news = json!({
                 "rows": batch.rows(&base, columns).to_string(),
@@ -102,7 +103,7 @@ pub(in crate::ui) fn stream(context: &Context, visit: &Visit) -> Result<Response
                 "position": follower.position.as_ref().map(Bookmark::to_string),
                 "error": follower.error.as_ref().map(|error| sentence(&error.to_string())),
             });
-            Some((Ok(format!("data: {news}\n\n")), Some((follower, slot))))
+            Some((Ok(server_event(&[("data", &news.to_string())])), Some((follower, slot))))
         }
     });
     let mut response = response(Body::from_bytes_stream(events));
