@@ -11,10 +11,8 @@ use super::operations::{
     Failure, UpstashCommand, UpstashPipeline, UpstashPsubscribe, UpstashSubscribe, UpstashTransaction,
 };
 use crate::commands::Requests;
-use crate::http::codec::Param;
-use crate::http::upstash::{
-    Channel, Command, Commands, Encoding, Messages, Replies, Reply, SyncToken, UnusedBody,
-};
+use crate::http::codec::{Encoding, Param};
+use crate::http::upstash::{Channel, Command, Commands, Messages, Replies, Reply, SyncToken, UnusedBody};
 use crate::model::Ttl;
 use crate::service::{Consistency, Error, Requester, SessionCommands};
 

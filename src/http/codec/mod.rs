@@ -13,6 +13,7 @@ mod payload;
 mod pieces;
 mod preconditions;
 mod problem;
+mod replies;
 mod request_body;
 mod text;
 mod word;
@@ -31,6 +32,7 @@ pub(crate) use payload::{
 pub(crate) use pieces::{Pieces, streamed};
 pub(crate) use preconditions::{IfAbsent, IfMatch, Known, precondition, title};
 pub(crate) use problem::{PROBLEM, Problem, Refusal, problem, status};
+pub(crate) use replies::{Dialect, Encoding, ReplyEncoder, error_text};
 pub(crate) use request_body::{Incoming, ValueBody};
 pub(crate) use text::Text;
 pub(crate) use word::json_word;

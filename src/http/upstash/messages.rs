@@ -21,9 +21,9 @@ use poem_openapi::registry::{MetaParamIn, MetaResponses, MetaSchema, Registry};
 use serde_json::Value;
 use tokio::time::timeout;
 
-use super::replies::{Encoding, Reply, error_text};
+use super::replies::Reply;
 use crate::commands::{Requests, Token, Tokens, error_code};
-use crate::http::codec::{Parameter, Refusal};
+use crate::http::codec::{Encoding, Parameter, Refusal, error_text};
 use crate::http::documents::{event_stream, event_stream_meta};
 use crate::net::server_event;
 use crate::service::{RedisSessions, Requester};

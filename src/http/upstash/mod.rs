@@ -8,4 +8,4 @@ mod replies;
 
 pub(super) use commands::{Command, Commands, UnusedBody};
 pub(super) use messages::{Channel, Messages, escape_channel};
-pub(super) use replies::{Encoding, ErrorBody, Replies, Reply, SyncToken, error_response};
+pub(super) use replies::{ErrorBody, Replies, Reply, SyncToken, error_response};

@@ -1,14 +1,8 @@
-//! Encodes replies as JSON, piece by piece as the client reads.
+//! The responses to commands, and the headers that shape them.
 
-use std::borrow::Cow;
-use std::io::Write;
-use std::iter;
-use std::ops::Range;
 use std::sync::LazyLock;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use poem::http::{HeaderName, HeaderValue, StatusCode, header};
 use poem::{Body, IntoResponse, Request, Response};
@@ -19,22 +13,13 @@ use serde_json::Value;
 
 use crate::clock::{Clock, SystemClock};
 use crate::commands::{Failure, Token, Tokens, error_code};
-use crate::http::codec::{JSON, Parameter, Refusal, status, streamed};
+use crate::http::codec::{Dialect, Encoding, JSON, Parameter, Refusal, ReplyEncoder, status};
 use crate::service::{Code, Error};
-
-/// A piece of the response ends once it has this size.
-const PIECE_BYTES: usize = 256 << 10;
-
-/// Bytes of a string that are encoded at once. Base64 needs a multiple of three.
-const TEXT_BYTES: usize = 48 << 10;
 
 const SYNC_TOKEN: HeaderName = HeaderName::from_static("upstash-sync-token");
 
 /// The token of the next response. Its value means nothing, but clients expect it to change.
 static NEXT_SYNC_TOKEN: LazyLock<AtomicU64> = LazyLock::new(|| AtomicU64::new(SystemClock.wall().0 << 20));
-
-const NOT_TEXT: &str =
-    "ERR the command has run, but its reply is not valid UTF-8: send the header Upstash-Encoding: base64";
 
 /// Reply to a Redis command. It has either `result` or `error`.
 #[derive(Debug, Object)]
@@ -56,12 +41,6 @@ pub(crate) struct ErrorBody {
 }
 
 /// The header `Upstash-Encoding`.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Encoding {
-    Text,
-    Base64,
-}
-
 impl Parameter for Encoding {
     const IN: MetaParamIn = MetaParamIn::Header;
 
@@ -104,40 +83,44 @@ pub(crate) fn error_response(refusal: &Refusal) -> Response {
     response
 }
 
-/// The text of an error reply. Bytes that are not UTF-8 appear as `\xff`.
-pub(super) fn error_text(text: &[u8]) -> Cow<'_, str> {
-    str::from_utf8(text).map_or_else(|_| text.escape_ascii().to_string().into(), Cow::from)
-}
-
 fn json_response(body: Body) -> Response {
     Response::builder().header(header::CONTENT_TYPE, HeaderValue::from_static(JSON)).body(body)
 }
 
+fn replies_response(body: Body) -> Response {
+    let mut response = json_response(body);
+    response.headers_mut().insert(SYNC_TOKEN, NEXT_SYNC_TOKEN.fetch_add(1, Relaxed).into());
+    response
+}
+
 /// A response with a list of replies, or with one.
-pub(crate) struct ReplyResponse<const IS_LIST: bool>(Box<Encoder>);
+pub(crate) struct ReplyResponse<const IS_LIST: bool>(Response);
 
 pub(crate) type Reply = ReplyResponse<false>;
 pub(crate) type Replies = ReplyResponse<true>;
 
 impl Reply {
+    /// An error reply sets the status. Clients take 400 for any error of the command itself.
     pub(crate) fn new(reply: Bytes, encoding: Encoding) -> Reply {
-        ReplyResponse(Encoder::of_one(reply, encoding))
+        let status = match error_code(&reply).map(Code::from_reply) {
+            None if encoding.can_encode(&reply) => StatusCode::OK,
+            Some(
+                code @ (Code::Unauthenticated | Code::NoLeader | Code::Unavailable | Code::UnknownOutcome),
+            ) => status(code),
+            _ => StatusCode::BAD_REQUEST,
+        };
+        let mut response = replies_response(ReplyEncoder::one(Dialect::Upstash(encoding), &reply));
+        response.set_status(status);
+        if status == StatusCode::SERVICE_UNAVAILABLE {
+            Refusal::Service(Error::NoLeader).mark(&mut response);
+        }
+        ReplyResponse(response)
     }
 }
 
 impl Replies {
     pub(crate) fn of_pipeline(replies: Bytes, count: usize, encoding: Encoding) -> Replies {
-        let list = Container { length: count, written: 0, has_replies: true, end: b"]" };
-        let (piece, open) = (b"[".to_vec(), vec![list]);
-        ReplyResponse(Box::new(Encoder {
-            replies,
-            at: 0,
-            text: None,
-            encoding,
-            open,
-            piece,
-            status: StatusCode::OK,
-        }))
+        ReplyResponse(replies_response(ReplyEncoder::list(Dialect::Upstash(encoding), replies, count)))
     }
 
     /// A transaction that has not run is one error.
@@ -145,24 +128,14 @@ impl Replies {
         let mut tokens = Tokens(&reply);
         match tokens.next() {
             Some(Token::Array(count)) => Replies::of_pipeline(reply.slice_ref(tokens.0), count, encoding),
-            _ => ReplyResponse(Encoder::of_one(reply, encoding)),
+            _ => ReplyResponse(Reply::new(reply, encoding).0),
         }
     }
 }
 
 impl<const IS_LIST: bool> IntoResponse for ReplyResponse<IS_LIST> {
     fn into_response(self) -> Response {
-        let mut encoder = self.0;
-        let (first, status) = (encoder.next().unwrap_or_default(), encoder.status);
-        let is_whole = encoder.open.is_empty();
-        let mut response =
-            json_response(if is_whole { first.into() } else { streamed(iter::once(first).chain(encoder)) });
-        response.set_status(status);
-        response.headers_mut().insert(SYNC_TOKEN, NEXT_SYNC_TOKEN.fetch_add(1, Relaxed).into());
-        if status == StatusCode::SERVICE_UNAVAILABLE {
-            Refusal::Service(Error::NoLeader).mark(&mut response);
-        }
-        response
+        self.0
     }
 }
 
@@ -181,141 +154,4 @@ impl<const IS_LIST: bool> ApiResponse for ReplyResponse<IS_LIST> {
     fn register(registry: &mut Registry) {
         ReplyBody::register(registry);
     }
-}
-
-struct Encoder {
-    /// In RESP2.
-    replies: Bytes,
-    /// The position of the next token.
-    at: usize,
-    /// The rest of a string that has been begun.
-    text: Option<Range<usize>>,
-    encoding: Encoding,
-    /// The containers that are not complete, the innermost last.
-    open: Vec<Container>,
-    piece: Vec<u8>,
-    status: StatusCode,
-}
-
-struct Container {
-    length: usize,
-    written: usize,
-    /// Whether each element is an object with `result` or `error`.
-    has_replies: bool,
-    end: &'static [u8],
-}
-
-impl Encoder {
-    /// An error reply sets the status. Clients take 400 for any error of the command itself.
-    fn of_one(reply: Bytes, encoding: Encoding) -> Box<Encoder> {
-        let status = match error_code(&reply).map(Code::from_reply) {
-            None if encoding == Encoding::Text && !is_text(&reply) => StatusCode::BAD_REQUEST,
-            None => StatusCode::OK,
-            Some(
-                code @ (Code::Unauthenticated | Code::NoLeader | Code::Unavailable | Code::UnknownOutcome),
-            ) => status(code),
-            Some(_) => StatusCode::BAD_REQUEST,
-        };
-        let open = vec![Container { length: 1, written: 0, has_replies: true, end: b"" }];
-        Box::new(Encoder { replies: reply, at: 0, text: None, encoding, open, piece: Vec::new(), status })
-    }
-
-    fn step(&mut self) {
-        if let Some(text) = self.text.take() {
-            return self.write_text(text);
-        }
-        let Some(container) = self.open.last_mut() else { return };
-        if container.written == container.length {
-            self.piece.extend_from_slice(container.end);
-            self.open.pop();
-            return;
-        }
-        if container.written > 0 {
-            self.piece.push(b',');
-        }
-        container.written += 1;
-        if container.has_replies { self.begin_reply() } else { self.begin_value() }
-    }
-
-    fn begin_reply(&mut self) {
-        let rest = &self.replies[self.at..];
-        let error = match Tokens(rest).next() {
-            // Clients expect this one status as it is. They decode every string inside a list.
-            Some(Token::Status(b"OK")) => {
-                self.at += "+OK\r\n".len();
-                return self.piece.extend_from_slice(br#"{"result":"OK"}"#);
-            }
-            Some(Token::Error(text)) => error_text(text),
-            _ if self.encoding == Encoding::Text && !is_text(rest) => NOT_TEXT.into(),
-            _ => {
-                self.piece.extend_from_slice(br#"{"result":"#);
-                return self.open.push(Container { length: 1, written: 0, has_replies: false, end: b"}" });
-            }
-        };
-        self.piece.extend(ErrorBody { error: error.into_owned() }.to_json_string().into_bytes());
-        self.at += Tokens(rest).reply().map_or(0, <[u8]>::len);
-    }
-
-    /// An error inside a reply becomes a string, because clients reject objects there.
-    fn begin_value(&mut self) {
-        let mut tokens = Tokens(&self.replies[self.at..]);
-        let token = tokens.next();
-        self.at = self.replies.len() - tokens.0.len();
-        match token {
-            Some(Token::Integer(number)) => {
-                write!(self.piece, "{number}").expect("a Vec takes all that is written")
-            }
-            Some(Token::Array(length)) => {
-                self.piece.push(b'[');
-                self.open.push(Container { length, written: 0, has_replies: false, end: b"]" });
-            }
-            Some(Token::String(text) | Token::Status(text) | Token::Error(text)) => {
-                let end = self.at - "\r\n".len();
-                self.piece.push(b'"');
-                self.text = Some(end - text.len()..end);
-            }
-            _ => self.piece.extend_from_slice(b"null"),
-        }
-    }
-
-    fn write_text(&mut self, text: Range<usize>) {
-        let mut part = &self.replies[text.start..text.end.min(text.start + TEXT_BYTES)];
-        let start = self.piece.len();
-        if self.encoding == Encoding::Base64 {
-            self.piece.resize(start + part.len().div_ceil(3) * 4, 0);
-            STANDARD.encode_slice(part, &mut self.piece[start..]).expect("the piece has room");
-        } else {
-            // The whole string is valid, but a part may end inside a character.
-            let valid = part.utf8_chunks().next().map_or("", |chunk| chunk.valid());
-            serde_json::to_writer(&mut self.piece, valid).expect("a Vec takes all that is written");
-            // Without the quotes.
-            self.piece.remove(start);
-            self.piece.pop();
-            part = valid.as_bytes();
-        }
-        self.text = Some(text.start + part.len()..text.end).filter(|rest| !rest.is_empty());
-        if self.text.is_none() {
-            self.piece.push(b'"');
-        }
-    }
-}
-
-impl Iterator for Encoder {
-    type Item = Bytes;
-
-    fn next(&mut self) -> Option<Bytes> {
-        if self.open.is_empty() {
-            return None;
-        }
-        self.piece.reserve(PIECE_BYTES.min(2 * (self.replies.len() - self.at)));
-        while self.piece.len() < PIECE_BYTES && !self.open.is_empty() {
-            self.step();
-        }
-        Some(std::mem::take(&mut self.piece).into())
-    }
-}
-
-/// Whether all strings of the first reply are UTF-8. The bytes between them are ASCII.
-fn is_text(replies: &[u8]) -> bool {
-    str::from_utf8(Tokens(replies).reply().unwrap_or_default()).is_ok()
 }
