@@ -90,10 +90,10 @@ pub(super) async fn execute(
         // Pinned, so that tracing does not move this large future.
         let work = pin!(kv.keys.execute(&session.requester, operation, calls, terms, consistency, begun));
         // Redis clients cannot ask for a trace.
-        let sampled = if session.is_http {
-            trace::current().and_then(Sampled::child)
-        } else {
+        let sampled = if session.starts_traces {
             Sampled::request(Parent::default)
+        } else {
+            trace::current().and_then(Sampled::child)
         };
         Traced { calls, is_atomic, database: session.database }.cover(sampled, work).await
     };

@@ -6,6 +6,7 @@
 //! That works only where the client returns the connection to its pool. All others close at the end of the drain.
 
 use super::outlet::Outlet;
+use super::sink::Sink;
 use crate::commands::{Control, Spec};
 use crate::resp::session::Session;
 
@@ -18,8 +19,8 @@ pub(super) async fn close_behind_reply(session: &mut Session, last: &Spec, outle
     // The rest of a pipeline may be on its way. A held pop does not wait for it, because its client could leave unnoticed.
     let has_more =
         if session.open_pop.is_some() { outlet.has_input() } else { outlet.has_more_input().await };
-    if !has_more {
-        outlet.stream.cork();
+    if !has_more && let Sink::Socket(stream) = &outlet.sink {
+        stream.cork();
         session.is_closing = true;
     }
 }

@@ -13,6 +13,7 @@ use tokio::time::{Instant, timeout};
 
 use super::input::{Input, YIELD_BYTES};
 use super::retries;
+use super::sink::Sink;
 use crate::boxed::boxed;
 use crate::commands::Output;
 use crate::net::{Stream, Watch};
@@ -28,9 +29,9 @@ const KEPT_BYTES: usize = 4 << 10;
 /// Maximum pieces in one write.
 const MAX_PIECES: usize = 512;
 
-/// The sending side of a connection.
+/// The sending side of a session.
 pub(crate) struct Outlet<'a> {
-    pub(crate) stream: &'a mut dyn Stream,
+    pub(crate) sink: Sink<'a>,
     pub(crate) watch: &'a Watch,
     /// Takes the requests that arrive while a reply waits.
     pub(crate) input: &'a mut Input,
@@ -39,7 +40,7 @@ pub(crate) struct Outlet<'a> {
 impl Outlet<'_> {
     /// Sends all replies. Fails after closing the connection in place of one.
     pub(crate) async fn send(&mut self, session: &mut Session, output: &mut Output) -> io::Result<()> {
-        let unknown = retries::unknown_outcome(session, output);
+        let unknown = retries::unknown_outcome(session, &self.sink, output);
         if let Some(at) = unknown {
             output.cut(at);
         }
@@ -54,8 +55,10 @@ impl Outlet<'_> {
             }
             output.clear(KEPT_BYTES);
         }
-        if unknown.is_some() {
-            self.stream.shutdown().await?;
+        if unknown.is_some()
+            && let Sink::Socket(stream) = &mut self.sink
+        {
+            stream.shutdown().await?;
             return Err(io::ErrorKind::ConnectionAborted.into());
         }
         self.count(output)
@@ -63,17 +66,19 @@ impl Outlet<'_> {
 
     async fn send_written(&mut self, session: &Session, output: &Output) -> io::Result<()> {
         self.count(output)?;
-        if !session.is_http {
-            if output.len() > KEPT_BYTES
-                && !session.client.is_subscribed()
-                && session.shared.gate.client_options().output.normal.is_above_hard(output.len())
-            {
-                session.shared.figures.overflows.fetch_add(1, Relaxed);
-                return Err(io::ErrorKind::ConnectionAborted.into());
-            }
-            session.shared.figures.send(output.len());
+        let stream = match &mut self.sink {
+            Sink::Socket(stream) => &mut **stream,
+            Sink::Buffer(buffer) => return boxed(buffer.write(output, &self.input.share)).await,
+        };
+        if output.len() > KEPT_BYTES
+            && !session.client.is_subscribed()
+            && session.shared.gate.client_options().output.normal.is_above_hard(output.len())
+        {
+            session.shared.figures.overflows.fetch_add(1, Relaxed);
+            return Err(io::ErrorKind::ConnectionAborted.into());
         }
-        self.write(output, !session.is_stranger()).await
+        session.shared.figures.send(output.len());
+        Socket { stream, watch: self.watch, input: self.input }.write(output, !session.is_stranger()).await
     }
 
     /// Writes and sends the rest of a long reply in parts. Other connections run between them.
@@ -112,7 +117,7 @@ impl Outlet<'_> {
     ) -> io::Result<()> {
         let may_wait = output.len() < MAX_OUTPUT_BYTES
             && output.tail.is_none()
-            && retries::unknown_outcome(session, output).is_none();
+            && retries::unknown_outcome(session, &self.sink, output).is_none();
         if may_wait { self.count(output) } else { boxed(self.send(session, output)).await }
     }
 
@@ -141,6 +146,7 @@ impl Outlet<'_> {
 
     /// Whether the client has sent more than has been parsed, or does so in a moment.
     pub(super) async fn has_more_input(&mut self) -> bool {
+        let Sink::Socket(_) = self.sink else { return false };
         self.input.has_more() || matches!(timeout(retries::LINGER, self.read_some()).await, Ok(Ok(())))
     }
 
@@ -152,9 +158,10 @@ impl Outlet<'_> {
     /// Adds a few bytes to the read-ahead. Fails if the client has gone. Cancel safe.
     async fn read_some(&mut self) -> io::Result<()> {
         poll_fn(|context| {
+            let Sink::Socket(stream) = &mut self.sink else { return Poll::Pending };
             let mut bytes = [0; KEPT_BYTES];
             let mut bytes = ReadBuf::new(&mut bytes);
-            ready!(Pin::new(&mut *self.stream).poll_read(context, &mut bytes))?;
+            ready!(Pin::new(&mut **stream).poll_read(context, &mut bytes))?;
             Poll::Ready(match bytes.filled() {
                 [] => Err(io::ErrorKind::UnexpectedEof.into()),
                 filled => self.input.push_ahead(filled),
@@ -174,7 +181,8 @@ impl Outlet<'_> {
 
     /// Whether the client has closed the connection. Call this only after a wait: it then counts as having given up.
     pub(super) fn has_gone(&mut self) -> bool {
-        let has_gone = self.stream.has_hung_up().unwrap_or_else(|| self.closed().now_or_never().is_some());
+        let Sink::Socket(stream) = &self.sink else { return false };
+        let has_gone = stream.has_hung_up().unwrap_or_else(|| self.closed().now_or_never().is_some());
         self.input.presence.has_given_up |= has_gone;
         has_gone
     }
@@ -195,7 +203,16 @@ impl Outlet<'_> {
     fn count(&self, output: &Output) -> io::Result<()> {
         self.input.share.record(&[(Part::Values, 0), (Part::Reply, output.len())])
     }
+}
 
+/// An outlet whose sink is a socket.
+struct Socket<'a> {
+    stream: &'a mut dyn Stream,
+    watch: &'a Watch,
+    input: &'a mut Input,
+}
+
+impl Socket<'_> {
     async fn write(&mut self, output: &Output, may_read: bool) -> io::Result<()> {
         if let Some(bytes) = output.contiguous() {
             self.write_all(&mut [IoSlice::new(bytes)], may_read).await?;
@@ -310,12 +327,12 @@ mod tests {
         let mut stream = BufWriter::new(near);
         let mut output = Output::default();
         output.simple("OK");
-        let mut outlet = Outlet {
+        let mut socket = Socket {
             stream: &mut stream,
             watch: &Watch::new(Default::default()),
             input: &mut Input::new(crate::service::Share::new(&Default::default())),
         };
-        outlet.write(&output, true).await.expect("it is sent");
+        socket.write(&output, true).await.expect("it is sent");
         drop(stream);
         let mut received = String::new();
         far.read_to_string(&mut received).await.expect("it is text");

@@ -12,7 +12,8 @@ use super::batch::{self, Batch, Rest};
 use super::blocking::{self, End};
 use super::outlet::Outlet;
 use super::precedence::{self, Precedence};
-use super::{handover, http, retries, subscriptions, sync, transaction};
+use super::sink::{Allowed, Sink};
+use super::{handover, retries, subscriptions, sync, transaction};
 use crate::boxed::boxed;
 use crate::commands::{Call, Control, Failure, Flags, Output, Request, Requests, Spec, named, renames};
 use crate::model::Principal;
@@ -48,7 +49,7 @@ pub(crate) async fn execute(
         }
         let request = request.in_database(session.database);
         let checked = typed.as_mut().and_then(Iterator::next).map_or(Ok(()), |typed| renames::check(&typed));
-        let found = checked.and_then(|()| find(session, request));
+        let found = checked.and_then(|()| find(session, &outlet.sink, request));
         if let Ok(call @ Call { spec, .. }) = &found {
             if subscriptions::affect(session, spec) || has_written && session.tracking().is_some() {
                 boxed(keep_order_of_pushes(session, spec)).await;
@@ -66,7 +67,7 @@ pub(crate) async fn execute(
         match found {
             Err(failure) => {
                 batch.finish_early(session, output, outlet).await?;
-                refuse(session, &request, &failure, output);
+                refuse(session, &outlet.sink, &request, &failure, output);
             }
             Ok(call) if runs_alone(session, call.spec) || call.spec.may_block(&request) => {
                 batch.finish_early(session, output, outlet).await?;
@@ -98,9 +99,9 @@ pub(crate) async fn execute(
 
 /// The command of a request, if the session can run it.
 #[inline]
-fn find<'a>(session: &mut Session, request: Request<'a>) -> Result<Call<'a>, Failure> {
+fn find<'a>(session: &mut Session, sink: &Sink<'_>, request: Request<'a>) -> Result<Call<'a>, Failure> {
     let call = Call { spec: session.lookup.find(&request)?, request };
-    if session.rejects_connection_commands { http::check(session, call) } else { Ok(call) }
+    sink.check(session, call)
 }
 
 /// Finishes the work on subscriptions and invalidations that must precede a command.
@@ -222,7 +223,7 @@ impl Batch<'_> {
             rest => boxed(in_parts(rest, session, output, outlet)).await?,
         }
         // No further command runs on a connection that is to be closed, and no reply may pass a tail.
-        if retries::unknown_outcome(session, output).is_some() || output.tail.is_some() {
+        if retries::unknown_outcome(session, &outlet.sink, output).is_some() || output.tail.is_some() {
             boxed(outlet.send(session, output)).await?;
         }
         Ok(())
@@ -268,13 +269,19 @@ async fn in_parts(
 }
 
 /// Refuses a request that is no command. Lines of HTTP end the connection: a page of another site may send them.
-fn refuse(session: &mut Session, request: &Request<'_>, failure: &Failure, output: &mut Output) {
+fn refuse(
+    session: &mut Session,
+    sink: &Sink<'_>,
+    request: &Request<'_>,
+    failure: &Failure,
+    output: &mut Output,
+) {
     let name = request.word(0);
-    if !session.is_http && (name.eq_ignore_ascii_case(b"host:") || name.eq_ignore_ascii_case(b"post")) {
+    if sink.allows_close() && (name.eq_ignore_ascii_case(b"host:") || name.eq_ignore_ascii_case(b"post")) {
         session.is_closing = true;
         return;
     }
-    let is_exec = name.eq_ignore_ascii_case(b"exec") && !session.rejects_connection_commands;
+    let is_exec = name.eq_ignore_ascii_case(b"exec") && sink.allowed() == Allowed::All;
     let aborted = is_exec.then(|| transaction::abort(session, failure));
     reject(session, named(name), aborted.as_ref().unwrap_or(failure), output);
 }

@@ -11,6 +11,7 @@
 
 use tokio::time::Duration;
 
+use super::sink::Sink;
 use crate::commands::Output;
 use crate::resp::session::{Session, is_retried};
 use crate::service::Code;
@@ -22,8 +23,8 @@ pub(super) const LINGER: Duration = Duration::from_millis(25);
 const SKIPPED: &[u8] = b"SKIPPED";
 
 /// The position of the reply that the client gets a closed connection for, if there is one.
-pub(super) fn unknown_outcome(session: &Session, output: &Output) -> Option<usize> {
-    let closes = session.shared.closes_on_unknown_outcome && !session.is_http;
+pub(super) fn unknown_outcome(session: &Session, sink: &Sink<'_>, output: &Output) -> Option<usize> {
+    let closes = session.shared.closes_on_unknown_outcome && sink.allows_close();
     let failures = if closes { output.failures() } else { &[] };
     failures.iter().find(|(_, code)| *code == Code::UnknownOutcome).map(|(at, _)| *at)
 }

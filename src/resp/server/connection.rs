@@ -22,7 +22,7 @@ use crate::boxed::boxed;
 use crate::commands::{Failure, Output, Requests};
 use crate::model::limits::MAX_VALUE_BYTES;
 use crate::net::{Stopping, Stream, Watch};
-use crate::resp::execute::{Input, Outlet, YIELD_BYTES, execute, reject, session_bytes};
+use crate::resp::execute::{Input, Outlet, Sink, YIELD_BYTES, execute, reject, session_bytes};
 use crate::resp::session::Session;
 use crate::resp::wire::{Parser, Skip, Violation};
 use crate::service::{Fault, Part, Share};
@@ -219,7 +219,7 @@ impl<S: Stream> Connection<S> {
     /// Sends the pushes that wait.
     async fn push(&mut self) -> io::Result<()> {
         let Connection { stream, session, watch, input, output, .. } = self;
-        Outlet { stream, watch, input }.send_pushes(session, output).await
+        Outlet { sink: Sink::Socket(stream), watch, input }.send_pushes(session, output).await
     }
 
     /// Answers the requests that have arrived, and those that are read ahead meanwhile. `false`: the connection is to end.
@@ -285,7 +285,7 @@ impl<S: Stream> Connection<S> {
 
     async fn send(&mut self) -> io::Result<()> {
         let Connection { stream, session, watch, input, output, .. } = self;
-        Outlet { stream, watch, input }.send(session, output).await
+        Outlet { sink: Sink::Socket(stream), watch, input }.send(session, output).await
     }
 
     /// Runs the complete requests in the buffer, and returns the violation that follows them.
@@ -302,7 +302,8 @@ impl<S: Stream> Connection<S> {
             let requests = parser.take(&mut input.buffer, std::mem::take(used));
             session.shared.figures.receive(before - input.buffer.len());
             input.last_request_bytes = if requests.ends.len() == 1 { requests.bytes.len() } else { 0 };
-            execute(session, &requests, output, &mut Outlet { stream, watch, input }).await?;
+            execute(session, &requests, output, &mut Outlet { sink: Sink::Socket(stream), watch, input })
+                .await?;
             *used = requests.recycled();
             input.release(session_bytes(session))?;
             if session.is_closing {

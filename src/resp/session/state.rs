@@ -227,10 +227,8 @@ pub(crate) struct Session {
     pub(crate) has_pinged: bool,
     /// Whether it has come through a proxy of `proxy_protocol.from`.
     pub(crate) is_proxied: bool,
-    /// Whether it serves one HTTP request.
-    pub(crate) is_http: bool,
-    /// Whether it rejects the commands that block or need a connection.
-    pub(crate) rejects_connection_commands: bool,
+    /// Whether a command may start a trace. Otherwise it joins the trace of its HTTP request.
+    pub(crate) starts_traces: bool,
     /// The held pop whose reply is the next to be written.
     pub(crate) open_pop: Option<OpenPop>,
     /// The held pop whose reply was the last to be written.
@@ -275,8 +273,7 @@ impl Session {
             wants_rdb: false,
             has_pinged: false,
             is_proxied: false,
-            is_http: false,
-            rejects_connection_commands: false,
+            starts_traces: true,
             lookup: Lookup::default(),
         }
     }
