@@ -50,10 +50,10 @@ pub(super) async fn listen(setup: &Setup, gate: &Arc<Gate>, tasks: &Tasks) -> Re
     let welcome = Welcome { http: server.as_ref().map(Server::address), redis };
     let bound = redis.as_ref().map(|redis| redis.address.to_string());
     let loopback = Arc::new(resp::Loopback::new(Arc::clone(gate), cluster_port.as_ref(), || usage(&Real)));
-    let commands = node_commands(Arc::clone(&loopback));
+    loopback.register();
     if let Some(server) = server {
         let undo = UndoCommand::new(&config.data_dir);
-        let server = server.with_pages(ui::Pages::endpoint(Arc::clone(gate), redis, Some(commands), undo));
+        let server = server.with_pages(ui::Pages::endpoint(Arc::clone(gate), redis, undo));
         let http::Config { default_consistency, body_timeout, max_connections, .. } = config.http;
         let grpc = grpc::Config { default_consistency, body_timeout, max_connections };
         let server = server.with_grpc(Grpc::endpoint(gate, &grpc)).behind(config.proxies.clone());
@@ -78,15 +78,6 @@ async fn bind_http(config: &Config, gate: &Gate, tasks: &Tasks) -> Result<Server
     })?;
     tracing::info!(address = %server.address(), version = env!("CARGO_PKG_VERSION"), "http listens");
     Ok(server)
-}
-
-/// Lets the dashboard's console run the commands that the Redis front-end answers by itself, and scripts call INFO.
-fn node_commands(loopback: Arc<resp::Loopback>) -> ui::NodeCommands {
-    loopback.register();
-    Box::new(move |caller, database, requests| {
-        let loopback = Arc::clone(&loopback);
-        Box::pin(async move { loopback.run(&caller, database, &requests).await })
-    })
 }
 
 /// Reads the certificate of a listener, if it has one, and keeps up with changes of its files.

@@ -3,15 +3,11 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use bytes::Bytes;
-use futures_util::future::BoxFuture;
-
 use super::health::Pulse;
 use super::slots::{Slot, Slots, Viewer};
 use super::visit::Visit;
-use crate::commands::Requests;
-use crate::model::{Class, Database, Key, Kind, Principal};
-use crate::service::{Consistency, Error, Gate, Kv, Requester};
+use crate::model::{Class, Key, Kind, Principal};
+use crate::service::{Consistency, Error, Gate, Kv};
 use crate::text::UndoCommand;
 
 /// The node's listener for Redis clients.
@@ -23,17 +19,11 @@ pub(crate) struct Redis {
     pub(crate) is_encrypted: bool,
 }
 
-/// Runs a command that the Redis front-end answers by itself, such as INFO or SCAN. Returns its reply in RESP2.
-pub(crate) type NodeCommands =
-    Box<dyn Fn(Requester, Database, Requests) -> BoxFuture<'static, Bytes> + Send + Sync>;
-
 /// The node behind the pages.
 pub(super) struct Context {
     pub(super) gate: Arc<Gate>,
     pub(super) pulse: Pulse,
     pub(super) redis: Option<Redis>,
-    /// Without it, the console runs only commands on keys.
-    pub(super) node_commands: Option<NodeCommands>,
     pub(super) undo: UndoCommand,
     /// Places for open pages that get events.
     pub(super) listeners: Arc<Slots>,

@@ -47,5 +47,5 @@ mod stats;
 mod visit;
 mod words;
 
-pub(crate) use context::{NodeCommands, Redis};
+pub(crate) use context::Redis;
 pub(crate) use pages::Pages;

@@ -7,7 +7,7 @@ use poem::error::{MethodNotAllowedError, NotFoundError};
 use poem::http::{HeaderValue, Method, StatusCode, header};
 use poem::{Endpoint, EndpointExt, Request, Response, Result};
 
-use super::context::{Context, NodeCommands, Redis};
+use super::context::{Context, Redis};
 use super::frame::{nowhere, own_path, see_other, trouble, wants_page};
 use super::health::Pulse;
 use super::long_keys;
@@ -89,25 +89,9 @@ const FORM: &str = "application/x-www-form-urlencoded";
 
 impl Pages {
     /// The pages of the node behind `gate`. `redis` is its listener for Redis clients, if it has one.
-    /// The console runs the commands of the Redis front-end with `node_commands`.
-    pub(crate) fn endpoint(
-        gate: Arc<Gate>,
-        redis: Option<Redis>,
-        node_commands: Option<NodeCommands>,
-        undo: UndoCommand,
-    ) -> BoxEndpoint<'static> {
+    pub(crate) fn endpoint(gate: Arc<Gate>, redis: Option<Redis>, undo: UndoCommand) -> BoxEndpoint<'static> {
         let listeners = Arc::default();
-        Pages {
-            context: Arc::new(Context {
-                gate,
-                pulse: Pulse::default(),
-                redis,
-                node_commands,
-                undo,
-                listeners,
-            }),
-        }
-        .boxed()
+        Pages { context: Arc::new(Context { gate, pulse: Pulse::default(), redis, undo, listeners }) }.boxed()
     }
 
     /// Whether a path of the dashboard starts with this segment.

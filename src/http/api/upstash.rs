@@ -13,7 +13,7 @@ use super::operations::{
 use crate::commands::Requests;
 use crate::http::codec::{Encoding, Param};
 use crate::http::upstash::{Channel, Command, Commands, Messages, Replies, Reply, SyncToken, UnusedBody};
-use crate::model::Ttl;
+use crate::model::{Database, Ttl};
 use crate::service::{Consistency, Error, Requester, SessionCommands};
 
 /// The operations of the protocol.
@@ -155,7 +155,15 @@ impl Upstash {
             default => default,
         };
         let sessions = self.0.gate.redis_sessions()?;
-        Ok(sessions.run_commands(SessionCommands { caller, requests, consistency, is_atomic }).await)
+        let commands = SessionCommands {
+            name: "http",
+            caller,
+            database: Database::DEFAULT,
+            requests,
+            consistency,
+            is_atomic,
+        };
+        Ok(sessions.run_commands(commands).await)
     }
 
     async fn listen(

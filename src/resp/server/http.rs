@@ -17,7 +17,7 @@ use crate::service::{
     ClientsReply, ClientsRequest, Convert, Push, PushKind, RedisSessions, Requester, SessionCommands, Share,
 };
 
-/// The name of these sessions in CLIENT LIST.
+/// The name of a subscription in CLIENT LIST.
 const NAME: &str = "http";
 
 /// Bytes of messages in one item of a subscription.
@@ -25,8 +25,8 @@ const MESSAGE_BYTES: usize = 128 << 10;
 
 impl RedisSessions for Loopback {
     fn run_commands(&self, commands: SessionCommands) -> BoxFuture<'_, Bytes> {
-        let SessionCommands { caller, requests, consistency, is_atomic } = commands;
-        let mut http = HttpSession::new(self, &caller);
+        let SessionCommands { name, caller, database, requests, consistency, is_atomic } = commands;
+        let mut http = HttpSession::new(self.session(name, &caller, database));
         http.session.consistency = consistency;
         async move {
             if is_atomic {
@@ -44,7 +44,7 @@ impl RedisSessions for Loopback {
         request: Requests,
         convert: Convert,
     ) -> BoxStream<'static, Bytes> {
-        let start = (HttpSession::new(self, caller), convert, Some(request));
+        let start = (HttpSession::new(self.session(NAME, caller, Database::DEFAULT)), convert, Some(request));
         let items = stream::unfold(Some(start), |state| async move {
             let (mut http, convert, request) = state?;
             let (item, is_last) = match request {
@@ -77,8 +77,7 @@ struct HttpSession {
 }
 
 impl HttpSession {
-    fn new(loopback: &Loopback, caller: &Requester) -> HttpSession {
-        let mut session = loopback.session(NAME, caller, Database::DEFAULT);
+    fn new(mut session: Session) -> HttpSession {
         session.starts_traces = false;
         let share = session.requester.share.get_or_insert_with(|| Share::new(session.shared.gate.memory()));
         HttpSession { input: Input::new(Arc::clone(share)), session }

@@ -1,25 +1,20 @@
-//! [`Loopback`]: runs commands on the node, such as INFO and SCAN, for callers that have no Redis connection. It also
-//! serves the Redis connections of the admin socket.
+//! [`Loopback`]: makes sessions for callers that have no Redis connection. It also serves the Redis connections of the
+//! admin socket.
 
 use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
 
-use bytes::Bytes;
-
 use super::cluster_port::ClusterPort;
 use super::connection::Connection;
 use super::protocol::Resp;
-use crate::commands::{Call, Failure, Output, Request, Requests};
+use crate::commands::Request;
 use crate::model::{Database, Principal};
 use crate::net::{Protocol, Stopping, Stream, Watch};
 use crate::resp::control;
 use crate::resp::session::{Session, Shared, Usage};
 use crate::service::{Gate, Requester};
 
-/// The name of the console's sessions in CLIENT LIST.
-const NAME: &str = "dashboard";
-
-/// Gives each command a session of its own, without a socket.
+/// Gives each HTTP request a session of its own, without a socket.
 pub(crate) struct Loopback {
     gate: Arc<Gate>,
     /// The state of the listener. A node without one makes it on first use, because that adds the metrics of RESP.
@@ -32,17 +27,6 @@ impl Loopback {
     pub(crate) fn new(gate: Arc<Gate>, port: Option<&ClusterPort>, usage: fn() -> Usage) -> Loopback {
         let shared = port.map_or_else(OnceLock::new, |port| Arc::clone(&port.shared).into());
         Loopback { gate, shared, usage }
-    }
-
-    /// Runs the first request with the caller's permissions, and returns its reply in RESP2. The command must be one
-    /// that a connection runs by itself.
-    pub(crate) async fn run(&self, caller: &Requester, database: Database, requests: &Requests) -> Bytes {
-        let mut output = Output::default();
-        if let Err(failure) = run(&mut self.session(NAME, caller, database), requests, &mut output).await {
-            output.clear(0);
-            output.fail(&failure);
-        }
-        output.pieces().collect::<Vec<_>>().concat().into()
     }
 
     /// Lets scripts call INFO and HTTP requests have sessions, for as long as this lives.
@@ -89,11 +73,4 @@ impl Protocol for Arc<Loopback> {
         // An error of a connection concerns only its client, who sees it.
         let _ = Connection::new(stream, session, watch).run(stopping).await;
     }
-}
-
-async fn run(session: &mut Session, requests: &Requests, output: &mut Output) -> Result<(), Failure> {
-    let request = requests.iter().next().ok_or(Failure::NOT_HERE)?.in_database(session.database);
-    let spec = session.lookup.find(&request)?;
-    control::admit(session, &Call { spec, request })?;
-    control::run(spec.control.ok_or(Failure::NOT_HERE)?, session, request, output).await
 }

@@ -1,17 +1,21 @@
-//! [`RedisSessions`]: the Redis front-end, as the HTTP front-end and the other members reach it.
+//! [`RedisSessions`]: the Redis front-end, as the HTTP front-end, the dashboard and the other members reach it.
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use futures_util::stream::BoxStream;
 
 use crate::commands::Requests;
+use crate::model::Database;
 use crate::raft::Consistency;
 use crate::raft::message::{ClientsReply, ClientsRequest};
 use crate::service::context::Requester;
 
 /// The commands of one HTTP request.
 pub(crate) struct SessionCommands {
+    /// The name of their session in CLIENT LIST.
+    pub(crate) name: &'static str,
     pub(crate) caller: Requester,
+    pub(crate) database: Database,
     pub(crate) requests: Requests,
     pub(crate) consistency: Consistency,
     /// Whether they run between MULTI and EXEC.

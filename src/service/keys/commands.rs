@@ -33,17 +33,6 @@ impl Keys {
         self.run(caller, database, &Requests::of(words), consistency).await
     }
 
-    /// As [`Keys::command`], but the reply is in RESP2, and may be an error reply.
-    pub(crate) async fn command_reply(
-        &self,
-        caller: &Requester,
-        database: Database,
-        requests: &Requests,
-        consistency: Consistency,
-    ) -> Result<Bytes, Error> {
-        Ok(self.replies(caller, database, requests, consistency, Protocol::Two).await?.bytes)
-    }
-
     /// Removes every key of a database. Returns how many there were.
     pub(crate) async fn clear_database(&self, caller: &Requester, database: Database) -> Result<u64, Error> {
         if renames::is_renamed("flushdb") || renames::is_renamed("flushall") {
@@ -72,25 +61,12 @@ impl Keys {
         requests: &Requests,
         consistency: Consistency,
     ) -> Result<Bytes, Error> {
-        let replies = self.replies(caller, database, requests, consistency, Protocol::Three).await?;
-        check(&replies)?;
-        Ok(replies.bytes)
-    }
-
-    async fn replies(
-        &self,
-        caller: &Requester,
-        database: Database,
-        requests: &Requests,
-        consistency: Consistency,
-        protocol: Protocol,
-    ) -> Result<Replies, Error> {
         self.access.admits(&caller.principal)?;
         let calls = requests.iter().map(|request| call(request.in_database(database)));
         let calls = calls.collect::<Result<Vec<_>, _>>()?;
         let terms = Terms {
             principal: caller.principal,
-            protocol,
+            protocol: Protocol::Three,
             is_atomic: calls.len() > 1,
             is_touching: true,
             ..Terms::default()
@@ -98,7 +74,9 @@ impl Keys {
         let operation = calls.last().map_or("", |call| call.spec.name);
         let traced = Traced { calls: &calls, is_atomic: terms.is_atomic, database };
         let work = pin!(self.execute(caller, operation, &calls, &terms, consistency, Instant::now()));
-        Ok(traced.cover(trace::current().and_then(Sampled::child), work).await?.into_replies())
+        let replies = traced.cover(trace::current().and_then(Sampled::child), work).await?.into_replies();
+        check(&replies)?;
+        Ok(replies.bytes)
     }
 
     /// Runs commands on keys, which all come from one buffer. Replies to at least one command of a pipeline; the caller

@@ -6,7 +6,7 @@ use super::help::{BLOCKS, help, obstacle, title, usage};
 use super::reply::Reply;
 use crate::commands::{Control, Failure, Request, Requests, Spec, advice, find, named, renames};
 use crate::model::Database;
-use crate::service::{Consistency, Kv};
+use crate::service::{Consistency, Kv, SessionCommands};
 use crate::ui::context::Context;
 use crate::ui::visit::Visit;
 use crate::ui::words::excerpt;
@@ -37,13 +37,13 @@ pub(super) struct Console<'a> {
 impl Console<'_> {
     /// Runs the only request.
     pub(super) async fn run(&mut self, kv: &Kv, requests: &Requests) -> Outcome {
-        let requests = &match renames::resolve(requests.clone()) {
+        let resolved = match renames::resolve(requests.clone()) {
             Ok(resolved) => resolved,
             Err(_) => {
                 return Outcome::Reply(unknown(&requests.iter().next().expect("a line has one request")));
             }
         };
-        let request = requests.iter().next().expect("a line has one request");
+        let request = resolved.iter().next().expect("a line has one request");
         let spec = match runnable(&request) {
             Ok(spec) => spec,
             Err(reply) => return Outcome::Reply(reply),
@@ -53,7 +53,7 @@ impl Console<'_> {
             Ok(None) => {}
             Err(failure) => return Outcome::Reply(Reply::error(failure.text())),
         }
-        Outcome::Reply(match self.execute(kv, spec, requests, &request).await {
+        Outcome::Reply(match self.execute(spec, requests, &request).await {
             Ok(bytes) => Reply::of(&bytes, REPORTS.contains(&spec.name)),
             Err(failure) => Reply::error(failure.text()),
         })
@@ -74,25 +74,27 @@ impl Console<'_> {
         })
     }
 
+    /// `typed` has the command as the visitor has named it, and `request` has its original name.
     async fn execute(
         &mut self,
-        kv: &Kv,
         spec: &Spec,
-        requests: &Requests,
+        typed: &Requests,
         request: &Request<'_>,
     ) -> Result<Bytes, Failure> {
-        let caller = &self.visit.caller;
-        match (spec.control, &self.context.node_commands) {
-            (Some(Control::Select), _) => {
-                let database = request.args(1).database()?;
-                self.database = database;
-                Ok(Bytes::from_static(b"+OK\r\n"))
-            }
-            (Some(_), Some(run)) => Ok(run(caller.clone(), self.database, requests.clone()).await),
-            _ => {
-                Ok(kv.keys.command_reply(caller, self.database, requests, Consistency::Linearizable).await?)
-            }
+        if spec.control == Some(Control::Select) {
+            self.database = request.args(1).database()?;
+            return Ok(Bytes::from_static(b"+OK\r\n"));
         }
+        let commands = SessionCommands {
+            name: "dashboard",
+            caller: self.visit.caller.clone(),
+            database: self.database,
+            requests: typed.clone(),
+            consistency: Consistency::Linearizable,
+            is_atomic: false,
+        };
+        let sessions = self.context.gate.redis_sessions()?;
+        Ok(sessions.run_commands(commands).await)
     }
 }
 

@@ -43,6 +43,17 @@ fn lines_and_replies_are_those_of_redis_cli() {
     }
 }
 
+/// Goal: a command on keys runs in a Redis session, which counts it as those of Redis clients.
+#[test]
+fn a_command_runs_in_a_session() {
+    for node in layouts(&[]) {
+        assert_eq!(run(&node, "INCR visits"), "(integer) 1");
+        let stats = run(&node, "INFO commandstats");
+        assert!(stats.contains("cmdstat_incr:calls=1,"), "{stats}");
+        assert!(run(&node, "CLIENT LIST").contains(" name=dashboard "));
+    }
+}
+
 /// Goal: no flush runs without a confirmation, however it is written.
 #[test]
 fn a_flush_needs_a_confirmation() {
