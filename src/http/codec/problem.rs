@@ -134,6 +134,23 @@ impl Refusal {
         Refusal::Service(Error::InvalidArgument(reason.into()))
     }
 
+    /// Converts an error of poem, or one that poem has wrapped.
+    pub(crate) fn of_poem(error: poem::Error) -> Refusal {
+        let error = match error.downcast::<Refusal>() {
+            Ok(refusal) => return refusal,
+            Err(error) => error,
+        };
+        let error = match error.downcast::<Error>() {
+            Ok(error) => return error.into(),
+            Err(error) => error,
+        };
+        if error.status().is_client_error() {
+            return Refusal::invalid(error.to_string());
+        }
+        tracing::error!(%error, "a request failed inside the HTTP library");
+        Refusal::Service(Error::Internal)
+    }
+
     /// The same refusal, for a step of a batch.
     pub(crate) fn of_step(self, at: usize) -> Refusal {
         match self {

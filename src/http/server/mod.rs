@@ -3,6 +3,7 @@
 //! ```text
 //! net::serve - connection - hyper - dispatch -+- router -+- plain GET of a key
 //!                                             +- gRPC    +- api (poem-openapi)
+//!                                                        +- upstash
 //! probes and admin_socket are endpoints of listeners of their own
 //! ```
 
@@ -23,6 +24,7 @@ mod router;
 mod routes;
 mod site_policy;
 mod span;
+mod upstash;
 
 pub(crate) use admin_socket::AdminSocket;
 pub(crate) use hosts::Hosts;

@@ -15,22 +15,23 @@ use tokio::time::Instant;
 
 use super::exposition::{self, METRICS};
 use super::hosts::Hosts;
-use super::identification::{caller, identify, identify_bearer};
+use super::identification::{caller, identify};
 use super::origins::{Origins, expose, preflight};
 use super::proxy::{Proxies, client_address, forwarded, relocate};
 use super::routes::{GET, OTHER, Operation, Routes, SET, commands};
 use super::site_policy::SitePolicy;
 use super::span;
+use super::upstash::UpstashEndpoint;
 use crate::boxed::boxed;
 use crate::http::api::{self, Api, api};
 use crate::http::codec::{Bodies, Coding, Form, Incoming, JSON, KEYS, Refusal, is_secure, key, set_session};
 use crate::http::document;
 use crate::http::documents::Waited;
 use crate::http::openapi::{Page, below, service};
-use crate::http::upstash::{error_response, escape_channel};
+use crate::http::upstash::escape_channel;
 use crate::model::{Expiry, Key, Principal};
 use crate::service::{
-    Consistency, Error, Gate, Identity, Origin, Precondition, Put, Requester, SessionChange, Traffic,
+    Code, Consistency, Error, Gate, Identity, Origin, Precondition, Put, Requester, SessionChange, Traffic,
 };
 
 /// The path of the OpenAPI document.
@@ -77,12 +78,6 @@ struct Asked<'a> {
     operation: Option<&'a Operation>,
     /// Its place among the commands.
     command: usize,
-}
-
-impl Asked<'_> {
-    fn is_upstash(&self) -> bool {
-        self.operation.is_some_and(|operation| operation.is_upstash)
-    }
 }
 
 impl Router {
@@ -166,6 +161,42 @@ impl Router {
         Asked { is_plain: false, operation, command }
     }
 
+    /// The response, and its failure. `resolved` says whether the headers of proxies are valid.
+    async fn respond(
+        &self,
+        asked: &Asked<'_>,
+        resolved: Result<(), Refusal>,
+        request: &mut Request,
+        begun: Instant,
+    ) -> (Response, Option<Code>) {
+        if let Some(operation) = asked.operation.filter(|operation| operation.is_upstash) {
+            let Router { gate, admission, origins, traffic, api, is_socket, .. } = self;
+            let endpoint =
+                UpstashEndpoint { operation, gate, admission, origins, traffic, api, is_socket: *is_socket };
+            return boxed(endpoint.respond(resolved.map(|()| take(request)), begun)).await;
+        }
+        let write = !matches!(*request.method(), Method::GET | Method::HEAD | Method::OPTIONS);
+        let (mut answer, change) = match resolved {
+            Ok(()) => self.serve(asked, request).await,
+            Err(refusal) => (Err(refusal), None),
+        };
+        let shown = answer.as_mut().ok().and_then(|page| page.extensions_mut().remove::<Error>());
+        let shown = shown.map(Refusal::from);
+        let failure = answer.as_ref().err().or(shown.as_ref()).and_then(Refusal::failure);
+        let waited = answer.as_ref().ok().and_then(|response| response.extensions().get::<Waited>());
+        let took = begun.elapsed().saturating_sub(waited.map_or(Duration::ZERO, |waited| waited.0));
+        self.traffic.count(asked.command, failure, took);
+        let mut response = answer.unwrap_or_else(|refusal| refusal.response(write));
+        if let Some(shown) = shown {
+            shown.mark(&mut response);
+        }
+        if let Some(change) = change {
+            // A change by the operation itself goes first.
+            response.extensions_mut().get_or_insert(change);
+        }
+        (response, failure)
+    }
+
     /// The answer, and the change of the caller's session, if there is one.
     ///
     /// The request is borrowed, because each future that owns one holds two copies of it.
@@ -174,9 +205,6 @@ impl Router {
         asked: &Asked<'_>,
         request: &mut Request,
     ) -> (Result<Response, Refusal>, Option<SessionChange>) {
-        if asked.is_upstash() && !self.is_socket {
-            return (boxed(self.serve_upstash(asked, take(request))).await, None);
-        }
         let is_open = self.gate.kv().map_or(true, |kv| !kv.door().must_log_in);
         match self.admission.check(request, is_open) {
             Ok(()) => {}
@@ -222,22 +250,6 @@ impl Router {
         let mut response = self.serve_to(principal, asked, &mut request).await?;
         response.extensions_mut().remove::<SessionChange>();
         Ok(response)
-    }
-
-    /// Serves Upstash's protocol. Like a Redis login, a request waits for a node that starts.
-    async fn serve_upstash(&self, asked: &Asked<'_>, request: Request) -> Result<Response, Refusal> {
-        let kv = self.gate.wait_for_start().await?;
-        let is_foreign = match self.admission.check(&request, !kv.door().must_log_in) {
-            Err(Refusal::ForeignSite) if self.origins.allowed(&request).is_some() => true,
-            checked => checked.map(|()| false)?,
-        };
-        let principal = match identify_bearer(kv, &request).await? {
-            Some(principal) => principal,
-            None if is_foreign => return Err(Refusal::TokenRequired),
-            None => kv.access.nobody(),
-        };
-        kv.admits(&principal)?;
-        self.routed(asked.operation, principal, request).await
     }
 
     /// Whether the API answers a request, and not the pages.
@@ -342,27 +354,15 @@ impl Router {
         Some(Ok(response.body(below(document, &forwarded(request).base_path))))
     }
 
-    /// Converts an error of poem, or one that poem has wrapped.
+    /// Converts the error of an endpoint.
     fn refusal(&self, error: poem::Error, uri: &Uri) -> Refusal {
-        let error = match error.downcast::<Refusal>() {
-            Ok(refusal) => return refusal,
-            Err(error) => error,
-        };
-        let error = match error.downcast::<Error>() {
-            Ok(error) => return error.into(),
-            Err(error) => error,
-        };
         if error.is::<NotFoundError>() {
             return no_such_path(uri.path());
         }
         if error.is::<MethodNotAllowedError>() {
             return self.method_not_allowed(uri.path());
         }
-        if error.status().is_client_error() {
-            return Refusal::invalid(error.to_string());
-        }
-        tracing::error!(%error, "a request failed inside the HTTP library");
-        Refusal::Service(Error::Internal)
+        Refusal::of_poem(error)
     }
 }
 
@@ -371,7 +371,6 @@ impl Endpoint for Router {
 
     async fn call(&self, mut request: Request) -> Result<Response> {
         let begun = Instant::now();
-        let write = !matches!(*request.method(), Method::GET | Method::HEAD | Method::OPTIONS);
         let resolved = self.proxies.resolve(&mut request);
         let base_path = forwarded(&request).base_path.clone();
         let origin = self.origins.allowed(&request);
@@ -383,31 +382,14 @@ impl Endpoint for Router {
             && (*request.scheme() == Scheme::HTTPS
                 || forwarded(&request).is_https
                 || is_secure(request.headers()));
-        let ((mut answer, change), span) = match (resolved, span) {
-            (Err(refusal), span) => ((Err(refusal), None), span),
-            (Ok(()), None) => (self.serve(&asked, &mut request).await, None),
-            (Ok(()), Some(span)) => (boxed(span.cover(self.serve(&asked, &mut request))).await, Some(span)),
+        let (mut response, failure) = match &span {
+            None => self.respond(&asked, resolved, &mut request, begun).await,
+            Some(span) => boxed(span.cover(self.respond(&asked, resolved, &mut request, begun))).await,
         };
-        let shown = answer.as_mut().ok().and_then(|page| page.extensions_mut().remove::<Error>());
-        let shown = shown.map(Refusal::from);
-        let failure = answer.as_ref().err().or(shown.as_ref()).and_then(Refusal::failure);
-        let waited = answer.as_ref().ok().and_then(|response| response.extensions().get::<Waited>());
-        let took = begun.elapsed().saturating_sub(waited.map_or(Duration::ZERO, |waited| waited.0));
-        // A Redis session counts its commands itself.
-        if !asked.is_upstash() || answer.is_err() {
-            self.traffic.count(asked.command, failure, took);
-        }
-        let mut response = answer.unwrap_or_else(|refusal| match asked.is_upstash() {
-            true => error_response(&refusal),
-            false => refusal.response(write),
-        });
-        if let Some(shown) = shown {
-            shown.mark(&mut response);
-        }
         if let Some(span) = span {
             span::end(span, &response, failure);
         }
-        let change = response.extensions_mut().remove::<SessionChange>().or(change);
+        let change = response.extensions_mut().remove::<SessionChange>();
         let headers = response.headers_mut();
         relocate(headers, &base_path);
         if let Some(origin) = origin {

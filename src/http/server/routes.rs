@@ -136,9 +136,14 @@ impl Operation {
 
     /// Refuses unknown parameters, preconditions that the operation ignores, and forms of web pages.
     pub(super) fn check(&self, request: &Request) -> Result<(), Refusal> {
-        self.check_query(request)?;
-        self.check_conditions(request.headers())?;
+        self.check_parameters(request)?;
         self.check_media_type(request.headers())
+    }
+
+    /// As [`Operation::check`], for any media type.
+    pub(super) fn check_parameters(&self, request: &Request) -> Result<(), Refusal> {
+        self.check_query(request)?;
+        self.check_conditions(request.headers())
     }
 
     /// Refuses the preconditions that a write does not heed: it would be done where they do not hold.
@@ -159,18 +164,7 @@ impl Operation {
     /// Refuses forms of web pages, which a browser sends for any page without asking, and whatever else is no document. Here
     /// also where there is no body to be read; that there is a type is asked where a body is.
     fn check_media_type(&self, headers: &HeaderMap) -> Result<(), Refusal> {
-        if self.is_upstash {
-            // Its clients often send JSON with the default type of curl or fetch. No form can send a token.
-            let is_json = Coding::of_body(headers).is_ok_and(|coding| coding == Coding::Json);
-            if !is_json
-                && headers.contains_key(header::CONTENT_TYPE)
-                && !headers.contains_key(header::AUTHORIZATION)
-            {
-                return Err(Refusal::UnsupportedMediaType(
-                    "without a token, Content-Type must be application/json",
-                ));
-            }
-        } else if self.method == Method::POST && headers.contains_key(header::CONTENT_TYPE) {
+        if self.method == Method::POST && headers.contains_key(header::CONTENT_TYPE) {
             Coding::of_body(headers)?;
         }
         Ok(())
