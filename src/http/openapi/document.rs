@@ -1,6 +1,7 @@
 //! The OpenAPI document, made from the code; `openapi/openapi.json` is its copy in the repository.
 //!
 //! poem-openapi describes the operations. This module adds the codes behind each status, and an example of each error.
+//! An error response stands once in `components.responses`, and operations refer to it.
 
 use std::time::Duration;
 
@@ -66,12 +67,14 @@ fn completed(bare: &str) -> String {
         document["components"]["schemas"][schema]["example"] = example;
     }
     let schemas = document["components"]["schemas"].clone();
+    let mut errors = Map::new();
     let paths = document["paths"].as_object_mut().expect("a document has paths");
     for operation in paths.values_mut().filter_map(Value::as_object_mut).flat_map(Map::values_mut) {
-        complete(operation, &schemas);
+        complete(operation, &schemas, &mut errors);
         links::complete(operation);
         prefill(operation);
     }
+    document["components"]["responses"] = errors.into();
     if let Some(tags) = document["tags"].as_array_mut() {
         tags.sort_by_key(|tag| GROUPS.iter().position(|group| tag["name"] == *group));
     }
@@ -104,34 +107,44 @@ fn replaced_example(content: &mut Value) {
     }
 }
 
-/// Describes each error of an operation by its codes, with an example of each. A success without a description gets
-/// that of its schema.
-fn complete(operation: &mut Value, schemas: &Value) {
+/// Describes each error of an operation by its codes, with an example of each, and moves it to `errors`. A success
+/// without a description gets that of its schema.
+fn complete(operation: &mut Value, schemas: &Value, errors: &mut Map<String, Value>) {
     let known = operations::ALL.iter().find(|(id, ..)| operation["operationId"] == *id);
     let (id, writes, codes) = known.expect("every operation of the API is in the table");
     let is_of_keys = operation["tags"][0] == "Keys";
     let responses = operation["responses"].as_object_mut().expect("an operation has responses");
     for (number, response) in responses {
-        let of_status = codes.iter().filter(|code| status(**code).as_str() == number);
-        let lines: Vec<_> =
-            of_status.clone().map(|code| format!("`{}`: {}.", code.name(), code.summary())).collect();
-        if lines.is_empty() {
+        let codes: Vec<_> = codes.iter().copied().filter(|code| status(*code).as_str() == number).collect();
+        if codes.is_empty() {
             if response["description"] == "" {
                 response["description"] = described(response, schemas);
             }
             continue;
         }
+        let mut name = codes.iter().map(|code| format!("{code:?}")).collect::<Vec<_>>().join("Or");
+        let lines: Vec<_>;
         if operations::is_upstash(id) {
-            let summaries: Vec<_> = of_status.clone().map(|code| format!("{}.", code.summary())).collect();
-            response["description"] = summaries.join(" ").into();
+            name.insert_str(0, "Upstash");
+            lines = codes.iter().map(|code| format!("{}.", code.summary())).collect();
             response["content"][JSON]["examples"] =
-                of_status.map(|code| (code.name(), upstash_example(*code))).collect();
-            continue;
+                codes.iter().map(|code| (code.name(), upstash_example(*code))).collect();
+        } else {
+            // These examples differ: a conflict of keys has its own text, and the error of a write has `applied`.
+            name += if is_of_keys && codes.contains(&Code::Conflict) { "OfKeys" } else { "" };
+            name += if *writes { "OnWrite" } else { "" };
+            lines = codes.iter().map(|code| format!("`{}`: {}.", code.name(), code.summary())).collect();
+            response["content"][PROBLEM]["examples"] =
+                codes.iter().map(|code| (code.name(), example(*code, *writes, is_of_keys))).collect();
         }
         response["description"] = lines.join(" ").into();
-        let examples: Map<_, _> =
-            of_status.map(|code| (code.name().to_owned(), example(*code, *writes, is_of_keys))).collect();
-        response["content"][PROBLEM]["examples"] = Value::Object(examples);
+        let reference = json!({ "$ref": format!("#/components/responses/{name}") });
+        let error = std::mem::replace(response, reference);
+        assert_eq!(
+            *errors.entry(name).or_insert_with(|| error.clone()),
+            error,
+            "a name stands for one response"
+        );
     }
 }
 

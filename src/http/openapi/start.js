@@ -24,14 +24,20 @@ for (const { responses: { 200: found } } of [key.get, key.head]) {
     found.content = { "application/json": envelope, "application/msgpack": envelope, ...found.content };
 }
 
-// All errors have one form, so only the first of an operation shows it.
-for (const operation of Object.values(spec.paths).flatMap(Object.values)) {
-    const errors = Object.values(operation.responses ?? {}).filter((response) =>
-        Object.keys(response.content ?? {}).some((type) => type.startsWith("application/problem+json")));
-    for (const response of errors.slice(1)) {
-        delete response.content;
-        delete response.headers;
+// Most operations have these errors, so they fold into one row. For a login and a probe, one of them is the point.
+const common = ["401", "403", "406", "408", "415", "421", "500", "501", "503"];
+const own = { login: "401", getReadiness: "503" };
+for (const { operationId, responses } of Object.values(spec.paths).flatMap(Object.values)) {
+    const errors = Object.keys(responses).filter((status) => responses[status].$ref);
+    const folded = errors.filter((status) => common.includes(status) && status !== own[operationId]);
+    for (const status of errors) {
+        const error = spec.components.responses[responses[status].$ref.split("/").pop()];
+        // All errors have one form, so only the first shows it.
+        responses[status] = status === errors[0] ? error : { description: error.description };
     }
+    const list = folded.map((status) => `* **${status}** ${responses[status].description}`).join("\n");
+    for (const status of folded) delete responses[status];
+    responses.default = { description: `<details><summary>Common errors: ${folded.join(", ")}</summary>\n\n${list}\n\n</details>` };
 }
 
 // The examples of these writes touch only example keys. Every other write asks first.

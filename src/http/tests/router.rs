@@ -77,7 +77,9 @@ fn every_documented_code_has_its_status() {
         let operation =
             operations.iter().find(|operation| operation["operationId"] == *id).expect("documented");
         for code in *codes {
-            let content = &operation["responses"][status(*code).as_str()]["content"];
+            let reference =
+                operation["responses"][status(*code).as_str()]["$ref"].as_str().expect("a reference");
+            let content = &document.pointer(&reference[1..]).expect("a response")["content"];
             if operations::is_upstash(id) {
                 assert!(
                     content[JSON]["examples"][code.name()]["value"]["error"].is_string(),

@@ -40,6 +40,13 @@ fn every_operation_is_described() {
             assert!(parameter["description"].is_string(), "{id}: {parameter}");
         }
         for (status, response) in operation["responses"].as_object().expect("responses") {
+            let target = response["$ref"].as_str().map(|to| document.pointer(&to[1..]).expect("a response"));
+            assert_eq!(
+                target.is_some(),
+                status.starts_with(['4', '5']),
+                "{id} {status}: errors are references"
+            );
+            let response = target.unwrap_or(response);
             assert!(response["description"].as_str().is_some_and(|text| !text.is_empty()), "{id} {status}");
             let problem = &response["content"]["application/problem+json"];
             let examples = problem["examples"].as_object();
@@ -61,6 +68,18 @@ fn every_operation_is_described() {
         }
     }
     assert!(count >= 9, "only {count} operations");
+}
+
+/// Goal: no error response stands twice in the document, and each is in use.
+#[test]
+fn each_error_is_named_once() {
+    let text = kvorum::http::document();
+    let document: Value = serde_json::from_str(&text).expect("JSON");
+    let errors = document["components"]["responses"].as_object().expect("responses");
+    for (name, error) in errors {
+        assert_eq!(errors.values().filter(|other| *other == error).count(), 1, "{name}");
+        assert!(text.contains(&format!("\"#/components/responses/{name}\"")), "{name} is unused");
+    }
 }
 
 /// Goal: the schema of `code` and the manual list every error code.
