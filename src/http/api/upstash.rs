@@ -162,6 +162,7 @@ impl Upstash {
             requests,
             consistency,
             is_atomic,
+            ignores_pause: false,
         };
         Ok(sessions.run_commands(commands).await)
     }

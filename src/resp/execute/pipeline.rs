@@ -307,10 +307,11 @@ pub(crate) fn reject(
 
 /// How long a command has to wait (CLIENT PAUSE).
 fn pause(session: &Session, spec: &Spec) -> Option<Duration> {
-    session.shared.pause.left(|| match (&session.queue, spec.control) {
+    let left = session.shared.pause.left(|| match (&session.queue, spec.control) {
         (Some(queue), Some(Control::Exec)) => queue.specs.iter().any(|spec| spec.may_write()),
         _ => spec.may_write(),
-    })
+    });
+    left.filter(|_| !session.ignores_pause)
 }
 
 /// Runs one command by itself.

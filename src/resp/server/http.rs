@@ -25,9 +25,11 @@ const MESSAGE_BYTES: usize = 128 << 10;
 
 impl RedisSessions for Loopback {
     fn run_commands(&self, commands: SessionCommands) -> BoxFuture<'_, Bytes> {
-        let SessionCommands { name, caller, database, requests, consistency, is_atomic } = commands;
+        let SessionCommands { name, caller, database, requests, consistency, is_atomic, ignores_pause } =
+            commands;
         let mut http = HttpSession::new(self.session(name, &caller, database));
         http.session.consistency = consistency;
+        http.session.ignores_pause = ignores_pause;
         async move {
             if is_atomic {
                 http.transaction(&requests).await

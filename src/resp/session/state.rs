@@ -229,6 +229,8 @@ pub(crate) struct Session {
     pub(crate) is_proxied: bool,
     /// Whether a command may start a trace. Otherwise it joins the trace of its HTTP request.
     pub(crate) starts_traces: bool,
+    /// Whether its commands run during CLIENT PAUSE.
+    pub(crate) ignores_pause: bool,
     /// The held pop whose reply is the next to be written.
     pub(crate) open_pop: Option<OpenPop>,
     /// The held pop whose reply was the last to be written.
@@ -274,6 +276,7 @@ impl Session {
             has_pinged: false,
             is_proxied: false,
             starts_traces: true,
+            ignores_pause: false,
             lookup: Lookup::default(),
         }
     }

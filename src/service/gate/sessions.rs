@@ -20,6 +20,8 @@ pub(crate) struct SessionCommands {
     pub(crate) consistency: Consistency,
     /// Whether they run between MULTI and EXEC.
     pub(crate) is_atomic: bool,
+    /// Whether they run during CLIENT PAUSE.
+    pub(crate) ignores_pause: bool,
 }
 
 /// Converts the replies and messages of a subscription. The subscribers of a name share its result for a message.

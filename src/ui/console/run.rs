@@ -92,6 +92,7 @@ impl Console<'_> {
             requests: typed.clone(),
             consistency: Consistency::Linearizable,
             is_atomic: false,
+            ignores_pause: true,
         };
         let sessions = self.context.gate.redis_sessions()?;
         Ok(sessions.run_commands(commands).await)

@@ -54,6 +54,16 @@ fn a_command_runs_in_a_session() {
     }
 }
 
+/// Goal: an operator who pauses the Redis clients can still use the console.
+#[test]
+fn a_pause_does_not_hold_the_console() {
+    for node in layouts(&[]) {
+        assert_eq!(run(&node, "CLIENT PAUSE 3600000 ALL"), "OK");
+        assert_eq!(run(&node, "SET k v"), "OK");
+        assert_eq!(run(&node, "PING"), "PONG");
+    }
+}
+
 /// Goal: no flush runs without a confirmation, however it is written.
 #[test]
 fn a_flush_needs_a_confirmation() {
