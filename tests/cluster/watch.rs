@@ -200,7 +200,7 @@ fn write(address: SocketAddr, random: &mut SmallRng) -> bool {
 
 /// Goal: under leader kills, partitions and snapshot installs, a watcher that hops between nodes rebuilds the store.
 #[test]
-#[cfg_attr(not(target_os = "linux"), ignore = "needs LD_PRELOAD")]
+#[ignore = "long: the gate runs it"]
 fn a_hopping_watcher_rebuilds_the_store() {
     let places =
         places().with("store.max_keys", "20").with("store.eviction", "lru").with("auth.max_stale_ms", "2000");

@@ -72,7 +72,7 @@ def copy_tree(bugs):
 
 
 def test_passes(binary, test, seed, bug_name=""):
-    command = ["timeout", "--kill-after=10", str(TEST_TIMEOUT_S), binary, "--exact", test]
+    command = ["timeout", "--kill-after=10", str(TEST_TIMEOUT_S), binary, "--include-ignored", "--exact", test]
     # A failure that proptest has saved would reach the runs of other bugs.
     environment = {"CI": "true", "CARGO_MANIFEST_DIR": str(TREE), "PROPTEST_DISABLE_FAILURE_PERSISTENCE": "1"}
     environment |= os.environ | {VARIABLE: bug_name, "TEST_SERIES": "all"}

@@ -43,7 +43,7 @@ fn memory_follows_deletes(length: usize) {
 }
 
 #[test]
-#[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
+#[ignore = "long: the gate runs it"]
 fn pages_of_tiny_values_are_returned() {
     memory_follows_deletes(100);
 }
