@@ -19,6 +19,7 @@ use crate::clock::ticks;
 use crate::disk::Ballast;
 use crate::raft::AdminError;
 use crate::raft::cluster::Members;
+use crate::raft::log::sync_wal;
 use crate::wal::{Lack, Room};
 
 /// How often a node checks its disk.
@@ -253,6 +254,8 @@ impl Group {
         self.purge(index).await?;
         // A slow purge does not mean that it frees nothing.
         timeout(FREED_SPACE_TIMEOUT, self.purged_to(index)).await.map_err(|_| AdminError::Busy)??;
+        // In interval mode, the log keeps the purged segments until its next sync.
+        _ = timeout(FREED_SPACE_TIMEOUT, sync_wal(&self.host.wal)).await;
         // Without their log, older snapshots replace nothing.
         let snapshots = self.snapshots.clone();
         if let Ok(Err(error)) = spawn_blocking(move || snapshots.drop_before(index)).await {
