@@ -7,7 +7,6 @@ use std::io::{self, IsTerminal, Write};
 use std::sync::OnceLock;
 use std::time::Duration;
 
-use anstream::{AutoStream, ColorChoice};
 use indicatif::{ProgressBar, ProgressDrawTarget};
 
 use crate::cli::arguments::root::Colour;
@@ -169,10 +168,15 @@ static COLOURS: OnceLock<bool> = OnceLock::new();
 
 /// Decides on colours (see <https://no-color.org>).
 pub(crate) fn choose_colours(colour: Colour) {
+    let set = |name: &str| std::env::var_os(name).filter(|value| !value.is_empty());
     let colours = match colour {
         Colour::Always => true,
         Colour::Never => false,
-        Colour::Auto => AutoStream::choice(&io::stdout()) != ColorChoice::Never,
+        Colour::Auto => {
+            io::stdout().is_terminal()
+                && set("NO_COLOR").is_none()
+                && set("TERM").is_none_or(|term| term != "dumb")
+        }
     };
     let _ = COLOURS.set(colours);
 }

@@ -216,8 +216,6 @@ fn terminals_get_tables_and_colours() {
         command
             .env("TERM", "xterm")
             .env_remove("NO_COLOR")
-            // The logs of CI systems show colours, although their terminals are dumb.
-            .env_remove("CI")
             .envs(environment.iter().copied())
             .stdin(Stdio::null());
         said(&command.output().expect("it runs")).0.replace('\r', "")
