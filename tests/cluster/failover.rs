@@ -89,7 +89,7 @@ fn a_paused_leader_answers_nothing_old_and_rejoins() {
 
 /// Goal: the least recently used key is evicted first, although the leader that knew of the reads is dead.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn the_order_of_eviction_goes_on_through_failover() {
     let places = Cluster::of(3, 3)
         .with("store.max_keys", "40")

@@ -137,7 +137,7 @@ fn a_leader_dies_while_a_followers_disk_is_full() {
 }
 
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn a_leader_dies_after_a_follower_was_started_on_a_full_disk() {
     leader_dies_beside_a_full_disk(true);
 }
@@ -223,7 +223,7 @@ fn an_outgrown_follower_catches_up_once_the_data_has_shrunk() {
 
 /// Goal: the data has outgrown three equal disks. Reads, deletes and a flush work at a follower, and writes then resume.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn a_flush_frees_three_full_disks() {
     let places = small_segments();
     let Some((mut nodes, _disks)) = on_small_disks(&places, 3) else { return };

@@ -437,7 +437,7 @@ fn a_member_may_get_another_address() {
 /// Goal: a leader notices a directory that was rolled back behind the entries it had acknowledged to that
 /// leader.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn a_rolled_back_directory_is_out_of_service() {
     // A leader of another term cannot know.
     let places = Cluster::of(3, 3).with("raft.election_min_ms", "1500").with("raft.election_max_ms", "3000");

@@ -120,7 +120,7 @@ fn a_label_is_a_small_change() {
 
 /// Goal: the leader's pod gets its label back after the API server has lost it, though the leader stays the same.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn the_label_of_the_leader_is_repeated() {
     let directory = tempfile::tempdir().expect("a directory");
     let (port, requests) = server(directory.path(), &[("200 OK", "{}"), ("200 OK", "{}")]);

@@ -82,7 +82,7 @@ fn read(connection: &mut Connection, query: &str) -> Response {
 /// Goal: a leader without connections answers only `stale` reads once its lease is over. The others continue,
 /// and when it is back there is one history.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn a_leader_that_is_cut_off_answers_nothing_and_the_others_go_on() {
     let places = places();
     let network = Network::between(&places);
@@ -202,7 +202,7 @@ fn a_follower_with_half_a_network_elects_nobody() {
 
 /// Goal: if two nodes cannot reach each other but both reach the third, two or all three serve.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn a_pair_that_is_cut_apart_stops_nobody_else() {
     let places = places();
     let network = Network::between(&places);
@@ -248,7 +248,7 @@ fn elects_once(
 
 /// Goal: a leader that receives no answers, or cannot send, is replaced in one election.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn a_leader_with_half_a_network_is_replaced_once() {
     let places = places();
     let network = Network::between(&places);

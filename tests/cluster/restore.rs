@@ -167,7 +167,7 @@ fn one_node_that_is_left_becomes_a_cluster_that_others_join() {
 
 /// Goal: a node that may lack acknowledged writes saves its state only with `--local`, and `--at` warns that its log ends.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn a_node_without_a_leader_saves_nothing_unasked() {
     let places = Cluster::of(2, 1);
     let leader = places.start(0);

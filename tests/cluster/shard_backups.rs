@@ -276,7 +276,7 @@ fn libraries_restore_with_shard_0() {
 
 /// Goal: a backup during a move holds each key once. Its shards can be readmitted, and the move goes on afterwards.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn a_backup_during_a_move_restores_both_ways() {
     const BYTES: usize = 8_000;
     let shards = rig::joined([places(), places()]);

@@ -104,7 +104,7 @@ fn a_full_follower_that_lags_does_not_count() {
 
 /// Goal: the next leader cannot commit its first entry. Then no node is ready, and each names the disk.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn an_outage_by_a_full_disk_names_that_disk() {
     let Some(nodes) = Lagging::start() else { return };
     let Lagging { leader, healthy, full, replica, disk, _places } = nodes;

@@ -138,7 +138,7 @@ fn stood(nodes: &mut [Node]) -> usize {
 /// Goal: the leader may transfer its role to a node with a better disk, which takes one term. No node starts
 /// an election because it misses heartbeats.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn a_slow_disk_of_the_leader_makes_nobody_stand() {
     let Slow { places: _places, disks, mut nodes } = start();
     let leader = leader_of(&nodes);
@@ -237,7 +237,7 @@ fn large_writes_outlast_the_segments_of_slow_disks() {
 
 /// Goal: the leader keeps the log for a member whose install outlasts several snapshots, and purges it afterwards.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn a_slow_member_catches_up_with_one_snapshot() {
     let settings = [("snapshot.every_entries", "1"), ("wal.keep_bytes", "0"), ("wal.segment_bytes", "1MiB")];
     let Slow { places, disks, mut nodes } = start_on(Cluster::of(3, 3).with_all(&settings));

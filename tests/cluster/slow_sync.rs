@@ -104,7 +104,7 @@ fn options(disk: &Faulty, peer: SocketAddr, peers: &[SocketAddr], after: Option<
 
 /// Goal: an fsync that takes 1.5 s changes no term, neither a follower's nor the leader's, and no write fails.
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 async fn a_slow_disk_costs_no_term() {
     let cluster = Cluster::start(PeerConfig::default().hand_over_after).await;
     let before = cluster.write_until(Cluster::leads).await;
@@ -120,7 +120,7 @@ async fn a_slow_disk_costs_no_term() {
 
 /// Goal: a leader whose disk stays slow hands over once, to a node whose disk is fast; and where all are slow, nobody does.
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 async fn a_leader_with_a_slow_disk_hands_over_where_that_helps() {
     let after = Duration::from_secs(3);
     let cluster = Cluster::start(Some(after)).await;
@@ -144,7 +144,7 @@ async fn a_leader_with_a_slow_disk_hands_over_where_that_helps() {
 
 /// Goal: a follower whose disk has turned slow does not become the leader by an earlier report.
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 async fn an_old_report_of_a_fast_disk_does_not_count() {
     let cluster = Cluster::start(Some(Duration::from_secs(4))).await;
     cluster.write_for(Duration::from_secs(2)).await;

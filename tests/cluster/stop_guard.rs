@@ -56,7 +56,7 @@ fn an_uninstall_does_not_wait_for_it() {
 }
 
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn a_cluster_that_is_down_holds_up_no_stop() {
     let places = Cluster::of(3, 3);
     let (_, mut nodes) = without_a_voter(&places);
@@ -82,7 +82,7 @@ fn an_old_permission_lapses() {
 
 /// Goal: nodes that wait for a cluster whose majority has lost its data name the way out.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn the_log_names_the_step_after_a_lost_majority() {
     let places = Cluster::of(3, 3);
     let (place, mut nodes) = without_a_voter(&places);

@@ -200,7 +200,7 @@ fn write(address: SocketAddr, random: &mut SmallRng) -> bool {
 
 /// Goal: under leader kills, partitions and snapshot installs, a watcher that hops between nodes rebuilds the store.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn a_hopping_watcher_rebuilds_the_store() {
     let places =
         places().with("store.max_keys", "20").with("store.eviction", "lru").with("auth.max_stale_ms", "2000");

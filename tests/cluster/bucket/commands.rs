@@ -9,7 +9,7 @@ use crate::harness::shards::places;
 
 /// Goal: a backup of several parts and ranges arrives whole through `restore` and `import`.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn a_backup_makes_a_round_trip() {
     let Some(bucket) = Bucket::new() else { return };
     let directory = tempfile::tempdir().unwrap();
@@ -54,7 +54,7 @@ fn a_backup_makes_a_round_trip() {
 
 /// Goal: only the owner's backups can become the newest one of a prefix.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn a_backup_by_hand_respects_the_owner() {
     let Some(bucket) = Bucket::new() else { return };
     let homes = [scheduled(1, &bucket.url), places(1)];

@@ -52,7 +52,7 @@ fn token_service(directory: &Path) -> String {
 }
 
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn a_web_identity_logs_in_and_its_token_stays_secret() {
     let Some(mut bucket) = Bucket::new() else { return };
     let directory = tempfile::tempdir().unwrap();

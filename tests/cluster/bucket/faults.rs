@@ -11,7 +11,7 @@ use crate::harness::{eventually, wait_for_value};
 
 /// Goal: an upload that the death of the leader ends after its first part is no backup, and the next leader repeats it.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn the_leader_dies_during_an_upload() {
     let Some(bucket) = Bucket::new() else { return };
     let places = places(3);
@@ -32,7 +32,7 @@ fn the_leader_dies_during_an_upload() {
 
 /// Goal: a bucket that hangs causes one warning, holds up neither clients nor a stop, and is used again later.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn a_hanging_bucket_delays_nothing() {
     let Some(mut bucket) = Bucket::new() else { return };
     bucket.variables.push(("AWS_TIMEOUT", "2s".into()));
@@ -57,7 +57,7 @@ fn a_hanging_bucket_delays_nothing() {
 
 /// Goal: a backup that reads back wrong is deleted, and the older one stays.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn an_unverified_backup_replaces_none() {
     let Some(bucket) = Bucket::new() else { return };
     let places = scheduled(1, &bucket.url).with("backup.keep", "1").with("backup.keep_days", "0");
@@ -74,7 +74,7 @@ fn an_unverified_backup_replaces_none() {
 
 /// Goal: restore and retention see all pages of a listing, and retention deletes only backups of the line.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn a_listing_has_several_pages() {
     let Some(bucket) = Bucket::new() else { return };
     let places = scheduled(1, &bucket.url).with("backup.keep", "1");
@@ -104,7 +104,7 @@ fn a_listing_has_several_pages() {
 
 /// Goal: only a prefix without any sign of a backup starts an empty cluster.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn a_failed_restore_never_starts_empty() {
     let Some(mut bucket) = Bucket::new() else { return };
     let url = bucket.url.clone();

@@ -25,7 +25,7 @@ fn await_rejection(node: &Node) {
 
 /// Goal: with one configuration, a cluster starts empty, uploads only changes, and returns after the loss of all disks.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn a_lost_cluster_returns_and_continues_its_line() {
     let Some(bucket) = Bucket::new() else { return };
     let configured = |url: &str| scheduled(3, url).with("cluster.restore_from", url);
@@ -103,7 +103,7 @@ fn an_unrelated_cluster_is_rejected() {
 
 /// Goal: a drill stays out after the live cluster has died, and so does that cluster once it is replaced.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn a_drill_never_takes_the_line_over() {
     let directory = tempfile::tempdir().unwrap();
     let url = url_of(directory.path());
@@ -134,7 +134,7 @@ fn a_drill_never_takes_the_line_over() {
 
 /// Goal: a write to any shard causes one file for all, and each shard restores its part from the same URL.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn each_shard_restores_its_part() {
     let directory = tempfile::tempdir().unwrap();
     let url = url_of(directory.path());

@@ -20,7 +20,7 @@ impl Group {
 }
 
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn a_member_that_is_dead_or_stopped_disturbs_nobody() {
     let mut group = Group::at(Cluster::of(4, 3));
     group.start_all(0..3);
@@ -62,7 +62,7 @@ fn a_member_that_is_dead_or_stopped_disturbs_nobody() {
 
 /// Goal: the leader backs off from a member that closes every connection. A busy machine only makes the attempts rarer.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn connections_to_a_failing_member_back_off() {
     const ATTEMPTS: usize = 40;
     // Entries and heartbeats each wait at least 250 ms from their fifth failure on.

@@ -12,7 +12,7 @@ use crate::harness::eventually;
 const LEADERLESS: Duration = Duration::from_secs(12);
 
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn the_last_of_three_members_is_calm_and_says_that_nobody_leads() {
     let places = Cluster::of(3, 3).with_default_timeouts().with("http.request_timeout_ms", "1000");
     let mut group = Group::at(places);
@@ -44,7 +44,7 @@ fn the_last_of_three_members_is_calm_and_says_that_nobody_leads() {
 
 /// Goal: a leader without a quorum pauses its heartbeats, and does not take that for the silence of a member.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn a_leader_without_a_quorum_blames_only_the_members_that_are_gone() {
     // With these timeouts, a pause is longer than the two seconds after which a member counts as silent.
     const LONG_TIMEOUTS: [(&str, &str); 2] =
@@ -83,7 +83,7 @@ fn a_leader_without_a_quorum_blames_only_the_members_that_are_gone() {
 
 /// Goal: a replacement that was admitted just before the majority was lost names the way out, whichever voter is left.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn a_learner_names_the_step_after_a_lost_majority() {
     for is_leader_left in [false, true] {
         let mut group = Group::at(Cluster::of(3, 3).with("cluster.replace_after_s", "3600"));

@@ -107,7 +107,7 @@ fn scan(node: &mut Node, cursor: &str, fields: &mut Vec<String>) -> String {
 /// Goal: every way to rebuild a store gives the same collections, deadlines, databases and scripts. A cursor outlasts
 /// them.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn collections_survive_kills_snapshots_and_restores() {
     let limited = || places().with("store.max_value_bytes", MAX_VALUE_BYTES);
     let places = limited();

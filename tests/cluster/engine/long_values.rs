@@ -11,7 +11,7 @@ use crate::harness::{Node, eventually};
 
 /// Goal: values that a follower takes reach all members from the log, by the install of a snapshot, and after a restart.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn long_values_outlast_logs_and_snapshots() {
     let places = places();
     let mut nodes = Vec::from(by_role(places.start_all()));
@@ -66,7 +66,7 @@ fn a_long_write_goes_through_a_failover() {
 
 /// Goal: on slow disks a long write outlasts the timeout, and the write that times out behind it has no effect.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn a_long_write_finishes_on_slow_disks() {
     let places = places().with("wal.segment_bytes", "128MiB").with("http.request_timeout_ms", "5000");
     let disk = SlowDisk::at(places.directory_of("slow"));

@@ -90,7 +90,7 @@ fn only_an_undelivered_job_returns() {
 
 /// Goal: the job of a killed node returns and wakes a waiter, under a leader that knows it only from a snapshot.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn a_leader_from_a_snapshot_returns_the_job_of_a_killed_node() {
     let places = places();
     let mut nodes = Vec::from(by_role(places.start_all()));

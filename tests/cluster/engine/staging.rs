@@ -52,7 +52,7 @@ fn a_result_of_many_entries_is_stored_and_replayed() {
 
 /// Goal: nobody sees the parts of a result, no snapshot covers them, and a failover drops them.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn a_failover_between_the_parts_leaves_nothing() {
     // Without a quorum, the compaction first waits for the whole request timeout.
     let places = places().with("wal.segment_bytes", "64MiB").with("http.request_timeout_ms", "15000");

@@ -187,7 +187,7 @@ fn unsuitable_changes_are_rejected() {
 
 /// Goal: the second key waits 8 s for the rate limit, and its time to live runs on meanwhile. So does that of a field.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn a_slow_move_keeps_deadlines() {
     let places = [places(1), places(1)];
     let [mut first, _second] = [places[0].start(0), places[1].start(0)];

@@ -36,7 +36,7 @@ fn wrong_passwords_are_slowed_down() {
 
 /// Goal: neither the answer nor its duration tells whether a name exists.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn an_unknown_name_looks_like_a_wrong_password() {
     // The fastest of each: other work on this machine only adds. Without the hash, one takes a hundredth of the other.
     // A node allows only a few attempts, and one busy moment can slow all of them.

@@ -109,7 +109,7 @@ fn no_result_outlives_a_password_change() {
 
 /// Goal: composed, decomposed and mixed umlauts, and a byte order mark, are the same password.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn a_password_matches_in_every_encoding() {
     let (_directory, node, admin) = start(&[]);
     let forms = [

@@ -89,7 +89,7 @@ fn the_header_of_a_stranger_is_an_error() {
 /// Goal: a stopping node accepts the probes of its proxy for longer than the 10 s for which a lookup holds. Otherwise
 /// the proxy would cut the responses in flight.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn a_proxy_stays_trusted_during_a_long_stop() {
     let settings =
         [("proxy_protocol.from", "localhost"), ("ops.listen", "127.0.0.1:0"), ("resp.listen", "127.0.0.1:0")];

@@ -415,7 +415,7 @@ fn wal_and_snapshot_tools() {
 
 /// Goal: a generated secret is one that nodes take, only its owner reads it, and a second run leaves it alone.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn a_secret_is_generated_once() {
     use std::os::unix::fs::PermissionsExt;
     let directory = tempfile::tempdir().expect("a directory");

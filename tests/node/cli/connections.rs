@@ -1,4 +1,4 @@
-//! What a command sends, and what it reports when a server ends the connection early.
+//! The requests of the command line, and its errors when a server closes the connection early.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpListener;

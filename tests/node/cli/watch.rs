@@ -70,7 +70,7 @@ fn the_command_resumes_through_a_restart() {
 
 /// Goal: the command leaves a node whose connection stays open but which sends no progress marks.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn the_command_leaves_a_silent_node() {
     let places = Cluster::of(3, 3);
     let nodes = places.start_all();

@@ -378,7 +378,7 @@ fn volumes_of_redis_server_open() {
 
 /// Goal: the owner of a line of backups continues it, and so does a cluster that starts from the line.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn lines_of_backups_continue() {
     for (archive, data) in
         newest_first(DEPLOYED_ARCHIVES).flat_map(|archive| [(archive, "owner"), (archive, "new")])

@@ -69,7 +69,7 @@ fn replayed_lines(archive: &str) -> Vec<String> {
 
 /// Goal: each entry gives the state hash that it gave when it was recorded, and the same rounds are skipped.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn stored_logs_replay_to_their_recorded_hashes() {
     let tests = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests");
     let files = sorted_children(&tests.join("fixtures"));

@@ -11,7 +11,7 @@ const LRU: (&str, &str) = ("store.eviction", "lru");
 
 /// Goal: no write fails, the rules hold, the node tells of it once, and a restart evicts the same keys.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn a_cache_evicts_for_its_container() {
     let settings = [CACHE, LRU, ("store.eviction_rules", "never prefix=lock:, last collections")];
     let Some((directory, mut node, mut link)) = start_limited(CONTAINER_BYTES, &settings) else { return };
@@ -59,7 +59,7 @@ fn a_write_must_fit_below_the_ceiling() {
 
 /// Goal: a leader without a limit evicts for the smallest voter, and all members stay equal.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn the_smallest_voter_sets_the_ceiling() {
     let Some(command) = limited(CONTAINER_BYTES) else { return };
     let cluster =

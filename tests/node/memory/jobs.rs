@@ -41,7 +41,7 @@ fn class(node: &Node, name: &str) -> (usize, usize) {
 
 /// Goal: jobs that fill most of a container outlast a cache beside them. Only newer jobs displace them, after all pages.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn pages_never_displace_jobs() {
     let Some((_directory, node, mut link)) = start_limited(CONTAINER_BYTES, SETTINGS) else { return };
     add_jobs(&mut link, 0..40).unwrap();
@@ -69,7 +69,7 @@ fn pages_never_displace_jobs() {
 
 /// Goal: the old version of a list that only an unread reply keeps alive costs no key.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn an_unread_reply_evicts_nothing() {
     let Some((_directory, mut node, mut link)) = start_limited(256 * MIB, SETTINGS) else { return };
     let elements = format!(" {}", "r".repeat(10_000)).repeat(100);
@@ -120,7 +120,7 @@ fn another_process_evicts_no_job() {
 
 /// Goal: a limit that only throttles takes the pages, and no job. The limit that kills still does.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn a_soft_limit_evicts_no_job() {
     let Some((_directory, mut node, mut link)) = start_limited(1 << 30, SETTINGS) else { return };
     add_jobs(&mut link, 0..80).unwrap();
@@ -161,7 +161,7 @@ fn other_processes_reject_writes_only_before_a_kill() {
 /// Goal: for one small voter the cluster rejects growth, names the member and lets workers go on, whoever leads. Jobs go
 /// only once a second voter is short of memory.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn only_a_majority_evicts_jobs() {
     let places =
         Cluster::of(3, 3).with_all(PATIENT).with_all(SETTINGS).with("cluster.state_hash_every", "16");

@@ -72,7 +72,7 @@ fn fill(node: &Node, count: usize, byte: u8) -> usize {
 
 /// Goal: an unread reply cannot keep a second copy of the store alive while its keys are overwritten.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn a_reply_that_pins_old_values_is_dropped() {
     let directory = tempfile::tempdir().expect("a directory");
     let Some(command) = limited(256 * MIB) else { return };
@@ -90,7 +90,7 @@ fn a_reply_that_pins_old_values_is_dropped() {
 /// Goal: a member that has no memory for two stores frees the old one before it loads a snapshot, and never reports a
 /// key as absent meanwhile.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn a_snapshot_replaces_a_full_store_in_place() {
     let Some(command) = limited(256 * MIB) else { return };
     let cluster = Cluster::of(2, 1)
@@ -195,7 +195,7 @@ fn a_payload_is_charged_while_it_unpacks() {
 
 /// Goal: slow readers cannot keep many old versions of a list. The reader of an unchanged list stays, however old it is.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn readers_of_replaced_collections_are_dropped() {
     let directory = tempfile::tempdir().unwrap();
     let Some(command) = limited(256 * MIB) else { return };

@@ -46,7 +46,7 @@ fn the_smallest_voter_decides() {
 
 /// Goal: the copies of a value that is written again and again evict nothing.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn copies_in_transit_evict_nothing() {
     let Some((_directory, _node, mut link)) =
         start_limited(256 * MIB, &[("store.max_bytes", "200MiB"), ("store.eviction", "lru")])

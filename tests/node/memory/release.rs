@@ -43,7 +43,7 @@ fn memory_follows_deletes(length: usize) {
 }
 
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn pages_of_tiny_values_are_returned() {
     memory_follows_deletes(100);
 }

@@ -10,7 +10,7 @@ const LRU: (&str, &str) = ("store.eviction", "lru");
 
 /// Goal: a running cache shrinks with its container, and grows again.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn a_cache_follows_its_container() {
     let Some((_directory, mut node, mut link)) = start_limited(1 << 30, &[CACHE, LRU]) else { return };
     link.set_pages(0..64 * 90).unwrap();

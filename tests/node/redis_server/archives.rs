@@ -42,7 +42,7 @@ fn go_on(server: &mut Server, later: &str) {
 
 /// Goal: the archive of a stopped server is served, also one of version 0.5, which has no list of its files.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn the_archive_of_a_stopped_server_is_served() {
     for later in ["snapshot", "segments", "compaction", "load", "other store"] {
         for (has_list, is_killed) in [(true, true), (true, false), (false, true), (false, false)] {

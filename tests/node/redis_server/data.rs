@@ -87,7 +87,7 @@ fn a_load_is_whole_or_repeated() {
 
 /// Goal: the start names the keys that it cannot hold, and on request loads the others. No part of such a key stays.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn unsupported_keys_can_be_skipped() {
     let Some(real) = Redis::find("8") else { return skip("no Redis 8") };
     for flag in ["--appendonly no", "--appendonly yes"] {

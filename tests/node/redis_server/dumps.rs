@@ -167,7 +167,7 @@ fn foreign_files_are_moved_aside() {
 /// Goal: after a kill at any sync of a stop, Redis loads the old or the new keys or exits at the mark, Kvorum has the new
 /// ones and knows its own files, and the files of Redis survive.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn a_stop_can_be_killed_at_any_step() {
     let Some(real) = Redis::find("8").filter(|_| require("strace")) else {
         return skip("no Redis 8 or strace");
@@ -268,7 +268,7 @@ pub(super) fn members(flags: &[&str]) -> [Server; 3] {
 
 /// Goal: the dump of any member has every acknowledged write. A member loads no file, and saves none without a quorum.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn a_member_saves_only_when_it_has_caught_up() {
     let mut servers = members(&[]);
     for number in 0..3 {

@@ -58,7 +58,7 @@ pub(super) fn begin_slowly(server: &mut Server, flags: &[&str]) -> SlowDisk {
 
 /// Goal: what a loading Redis serves succeeds here too, and what it denies without a login is denied.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn a_start_serves_what_redis_serves() {
     let Some(program) = Redis::find("7.2") else { return };
     let commands = commands(&mut Server::new().start(&[]));
@@ -133,7 +133,7 @@ fn closing(node: &mut Node, commands: &[String]) -> Vec<String> {
 }
 
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn without_a_quorum_a_subscriber_waits_and_is_closed() {
     let places = Cluster::of(3, 3).with("resp.listen", "127.0.0.1:0").with_default_timeouts();
     let mut nodes = places.start_all();

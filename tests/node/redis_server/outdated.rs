@@ -81,7 +81,7 @@ fn redis_exits_until_a_clean_stop() {
 
 /// Goal: the next start knows the files, whichever step of the mark was the last.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn a_mark_can_be_killed_at_any_step() {
     let Some(real) = Redis::find("8").filter(|_| require("strace")) else {
         return skip("no Redis 8 or strace");

@@ -349,7 +349,7 @@ fn a_store_that_is_older_than_its_dump_is_not_served() {
 
 /// Goal: no missing or damaged file costs a key, and the next stop leaves whole files again.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn damage_never_empties_the_store() {
     let backup = backup();
     let contents = [None, Some(&b""[..]), Some(b"*3\r\n"), Some(&backup[..backup.len() - 3])];

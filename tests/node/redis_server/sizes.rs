@@ -41,7 +41,7 @@ fn run(server: &Server, line: &str) -> String {
 
 /// Goal: the files stay within five times the data plus 16 MiB, with two snapshots.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn the_files_follow_the_data() {
     let mut server = Server::new();
     let mut link = server.start(&CACHE);
@@ -106,7 +106,7 @@ fn a_cache_fits_its_tmpfs() {
 
 /// Goal: the first start holds the keys of an append-only file once, a large list too.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn an_append_only_file_is_loaded_once() {
     let mut server = Server::new();
     let mut file = Vec::new();

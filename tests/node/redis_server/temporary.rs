@@ -16,7 +16,7 @@ fn with_own_tmp() -> Server {
 
 /// Goal: two caches run in one directory, unless the second would lack the stored users of the first.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn a_locked_directory_is_replaced_unless_it_has_users() {
     let mut first = Server::new();
     let mut link = first.start(&["--save", "--requirepass a"]);

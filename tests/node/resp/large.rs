@@ -16,7 +16,7 @@ fn fill(link: &mut Link, command: &str, count: usize, element: impl Fn(usize) ->
 
 /// Goal: a removal succeeds although both the removed and the kept part exceed the limit on work.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn a_long_queue_can_be_halved() {
     let (_directory, mut node) = alone(&[]);
     let mut link = Link::to_node(&mut node);

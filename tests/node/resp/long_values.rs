@@ -79,7 +79,7 @@ fn a_long_bitmap_changes_in_place() {
 
 /// Goal: a command may have a million arguments, and a transaction as many commands as its queue holds.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn many_arguments_and_commands_are_taken() {
     let (_directory, mut node) = alone(&[]);
     let mut link = Link::to_node(&mut node);
@@ -95,7 +95,7 @@ fn many_arguments_and_commands_are_taken() {
 
 /// Goal: beyond a limit the error names it, nothing is stored, and the connection goes on.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn a_limit_is_named_and_the_connection_stays() {
     let (_directory, mut node) = alone(&[]);
     let mut link = Link::to_node(&mut node);

@@ -45,7 +45,7 @@ fn writes_around_a_long_script_succeed_or_have_no_effect() {
 }
 
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn a_large_command_outlasts_the_timeout() {
     let (_directory, mut node) = alone(&[("http.request_timeout_ms", "100")]);
     let mut link = Link::to_node(&mut node);

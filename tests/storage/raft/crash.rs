@@ -136,7 +136,7 @@ fn operations(committer: Committer) -> u64 {
 
 /// Crashes at points spread over writing, snapshots and purging keep all that was acknowledged.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn a_crash_at_any_operation_keeps_what_was_acknowledged() {
     Committer::BOTH.into_iter().for_each(crash_at_any_operation);
 }
@@ -163,7 +163,7 @@ fn crash_at_any_operation(committer: Committer) {
 
 /// A crash during the recovery from a crash, and one of the writes that follow, lose nothing either.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn a_crash_while_recovering_keeps_what_was_acknowledged() {
     Committer::BOTH.into_iter().for_each(crash_while_recovering);
 }

@@ -59,7 +59,7 @@ proptest! {
     /// Goal: whenever cuts begin and however their steps fall between writes, touches, frees, refills and
     /// FLUSHALL, the loaded store equals the live one then and ever after: state hash, contents and removals.
     #[test]
-    #[ignore = "long: the gate runs it"]
+    #[ignore = "long: `.ci/run test` runs it"]
     fn a_cut_taken_under_writes_is_the_state_at_its_begin(
         log in log(60), starts in prop::collection::vec(any::<bool>(), 60), steps in prop::collection::vec(0..4_usize, 60)
     ) {

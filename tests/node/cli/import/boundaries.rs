@@ -92,7 +92,7 @@ fn round_trip(product: (&str, &str), option: &str, seed: u64) -> Option<String> 
 
 /// Goal: Redis 7.2 gets its own form by default, with a warning for each stream that newer servers cannot read.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn redis_7_round_trip() {
     let Some(output) = round_trip(REDIS_7, "", 1) else { return };
     assert!(output.contains("stream longest") && output.matches("--for redis-8.8").count() == 3, "{output}");
@@ -100,14 +100,14 @@ fn redis_7_round_trip() {
 
 /// Goal: Redis 8.8 gets its own form.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn redis_8_round_trip() {
     assert!(round_trip(REDIS_8, " --for redis-8.8", 2).is_none_or(|output| !output.contains("warning")));
 }
 
 /// Goal: Valkey 9.1 gets its own form.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn valkey_9_round_trip() {
     assert!(round_trip(VALKEY_9, " --for valkey-9.1", 3).is_none_or(|output| !output.contains("warning")));
 }

@@ -161,7 +161,7 @@ fn no_outdated_value_stays() {
 
 /// Goal: a transaction above the size of a request appears at once. One that the target rejects arrives in parts.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn large_transactions_arrive() {
     let Some(mut real) = Real::start(REDIS_7, &[]) else { return };
     // On a busy machine, the first transaction would reach the default limit, and arrive in parts.

@@ -87,7 +87,7 @@ fn a_flush_before_the_first_snapshot_is_kept() {
 
 /// Goal: the files stay within `snapshot.undo_max_bytes`, and a later flush outlasts one that no longer fits.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn the_disk_limit_ends_the_oldest_flush_first() {
     let workspace = Workspace::new();
     let settings = [&EAGER[..], &[("snapshot.undo_max_bytes", "8MiB")]].concat();

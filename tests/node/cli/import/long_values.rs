@@ -16,7 +16,7 @@ fn node() -> (Node, Workspace) {
 
 /// Goal: an export and a backup hold long values, and an import or an undo brings them back.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn long_values_come_back() {
     let (mut node, workspace) = node();
     let mut link = Link::to_node(&mut node);

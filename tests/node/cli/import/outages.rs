@@ -34,7 +34,7 @@ fn the_only_copy_stays() {
 
 /// Goal: one signal ends an import whose source is frozen or gone, and the position stays.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn a_signal_needs_no_source() {
     let Some(mut real) = Real::start(REDIS_7, &[]) else { return };
     let (mut node, _directory) = node();

@@ -168,7 +168,7 @@ fn audited_keys(node: &Node) -> u64 {
 
 /// Goal: under every policy and limit, `--evict` takes only other keys, also in a later run, and reports those that do not fit.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn no_returned_key_is_evicted() {
     for (policy, limit) in [
         ("allkeys-lru", "store.max_keys=400"),

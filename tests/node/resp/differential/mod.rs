@@ -93,7 +93,7 @@ fn strings_behave_as_in_redis() {
 
 /// Goal: the same holds for every data command and option, on keys of every type and in every database.
 #[test]
-#[ignore = "long: the gate runs it"]
+#[ignore = "long: `.ci/run test` runs it"]
 fn all_types_behave_as_in_redis() {
     for mut pair in Pair::with_redis_7_2() {
         let coverage = compare(&mut pair, Scope::AllTypes, 64);
