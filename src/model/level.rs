@@ -30,11 +30,13 @@ impl Level {
     pub(crate) const LONG_VALUES: Level = Level(8);
     /// Adds keys above 4,096 bytes.
     pub(crate) const LONG_KEYS: Level = Level(9);
+    /// Adds the patterns of Redis's ACL rules, and the raise of a shard's revision. Members no longer send the secret.
+    pub const ACCESS: Level = Level(10);
 
     /// The lowest level at which a node takes writes: that of the previous release. A node raises older data to it.
     pub const FLOOR: Level = Level::LONG_KEYS;
     /// This binary's highest level.
-    pub const LATEST: Level = Level::LONG_KEYS;
+    pub const LATEST: Level = Level::ACCESS;
 
     /// The log message for a raise to the floor.
     pub(crate) const RAISED_TO_FLOOR: &str = "the data was raised to the feature level of version 0.6: version 0.5 and \
