@@ -6,7 +6,7 @@ use super::batch::Call;
 use super::protocol::Failure;
 use super::spec::{Control, Flags, Spec};
 use super::table::{all, named};
-use crate::model::{Access, Channels, Notifications, Role, Scope};
+use crate::model::{Access, Denial, Modes, Role};
 use crate::store::Rights;
 
 /// The ACL categories of each command, by its number.
@@ -31,17 +31,56 @@ pub(crate) fn is_rule_name(name: &str) -> bool {
 
 /// Whether rules such as `+@all -keys` allow a command. The last rule that names it decides.
 pub(crate) fn allows(rules: &str, spec: &Spec) -> bool {
+    spec.flags.has(Flags::NO_AUTH) || is_last_allowing(rules.rsplit(' '), spec)
+}
+
+/// Whether rules give a command for admins to a user without `~*`. They must name it or its container, not only a category.
+pub(crate) fn names_singly(rules: &str, spec: &Spec) -> bool {
+    use Control::{AclDeluser, AclLoad, AclSave, AclSetuser, ConfigRewrite, ConfigSet};
+    let changes_users_or_settings =
+        matches!(spec.control, Some(AclDeluser | AclLoad | AclSave | AclSetuser | ConfigRewrite | ConfigSet));
+    !changes_users_or_settings
+        && is_last_allowing(rules.rsplit(' ').filter(|rule| !rule.starts_with("+@")), spec)
+}
+
+/// `rules` are in reverse order.
+fn is_last_allowing<'r>(mut rules: impl Iterator<Item = &'r str>, spec: &Spec) -> bool {
     let names = |rule: &&str| {
         let name = rule.get(1..).unwrap_or_default();
         match name.strip_prefix('@') {
-            Some(category) => category == "all" || CATEGORIES[spec.number].contains(&category),
+            Some("all") => true,
+            Some(category) if is_disputed(category, spec) => rule.starts_with('-'),
+            Some(category) => CATEGORIES[spec.number].contains(&category),
             None => spec.name.strip_prefix(name).is_some_and(|rest| rest.is_empty() || rest.starts_with('|')),
         }
     };
-    spec.flags.has(Flags::NO_AUTH) || rules.rsplit(' ').find(names).is_some_and(|rule| rule.starts_with('+'))
+    rules.find(names).is_some_and(|rule| rule.starts_with('+'))
 }
 
-/// Checks a command against the ACL rules of a user. The store checks the role and the grants.
+/// Whether only one of Kvorum and Redis 8 has the command in this category. The category then denies it, but does not give it.
+fn is_disputed(category: &str, spec: &Spec) -> bool {
+    match spec.control {
+        Some(Control::ScriptKill) => matches!(category, "admin" | "dangerous"),
+        Some(Control::Wait | Control::Waitaof) => category == "blocking",
+        _ => false,
+    }
+}
+
+/// Checks the right to work for admins. `command` is the Redis command that asks for that work, if there is one.
+pub(crate) fn check_admin(rights: Rights<'_>, command: Option<&Spec>) -> Result<(), Denial> {
+    let is_named = |(spec, rules): (&Spec, &str)| {
+        let shows_all_keys = matches!(spec.control, Some(Control::Monitor | Control::Sync));
+        spec.flags.has(Flags::ADMIN)
+            && names_singly(rules, spec)
+            && (!shows_all_keys || rights.on_all_keys(Access::Read).is_ok())
+    };
+    if command.zip(rights.admin_command_rules()).is_some_and(is_named) {
+        return Ok(());
+    }
+    rights.as_role(Role::Admin)
+}
+
+/// Checks a command against the rules for commands and channels. The store checks the role and the keys.
 pub(crate) fn check_restrictions(rights: Rights<'_>, call: &Call<'_>) -> Result<(), Failure> {
     let Some(restrictions) = rights.restrictions() else { return Ok(()) };
     if !allows(&restrictions.commands, call.spec) {
@@ -49,6 +88,11 @@ pub(crate) fn check_restrictions(rights: Rights<'_>, call: &Call<'_>) -> Result<
         return Err(Failure::no_command(user, call.spec.name));
     }
     if denied_channel(rights, call).is_some() { Err(Failure::NO_CHANNEL) } else { Ok(()) }
+}
+
+/// Checks the rights to the declared keys of a command.
+pub(crate) fn check_keys(rights: Rights<'_>, call: &Call<'_>) -> Result<(), Denial> {
+    denied_key(rights, call).map_or(Ok(()), |(denial, _)| Err(denial))
 }
 
 /// The first reason to deny a command, as far as its row tells. A script or SORT may open further keys.
@@ -59,12 +103,8 @@ pub(crate) fn refusal<'a>(rights: Rights<'_>, call: &'a Call<'_>) -> Option<Refu
     if !may_call(rights, spec) || (needs_all_keys && rights.on_all_keys(Access::Write).is_err()) {
         return Some(Refusal::Command);
     }
-    if spec.group == "pubsub" {
-        return denied_channel(rights, call).map(Refusal::Channel);
-    }
-    call.accesses()
-        .find(|(access, key)| rights.on_key(*access, key).is_err())
-        .map(|(_, key)| Refusal::Key(key))
+    let key = denied_key(rights, call).map(|(_, key)| Refusal::Key(key));
+    key.or_else(|| denied_channel(rights, call).map(Refusal::Channel))
 }
 
 pub(crate) fn may_monitor(rights: Rights<'_>) -> bool {
@@ -72,24 +112,41 @@ pub(crate) fn may_monitor(rights: Rights<'_>) -> bool {
 }
 
 fn may_call(rights: Rights<'_>, spec: &Spec) -> bool {
-    let role = if spec.flags.has(Flags::ADMIN) { Role::Admin } else { Role::Reader };
+    let role = if spec.flags.has(Flags::ADMIN) {
+        check_admin(rights, Some(spec))
+    } else {
+        rights.as_role(Role::Reader)
+    };
     spec.flags.has(Flags::NO_AUTH)
-        || (rights.as_role(role).is_ok()
-            && rights.restrictions().is_none_or(|own| allows(&own.commands, spec)))
+        || (role.is_ok() && rights.restrictions().is_none_or(|own| allows(&own.commands, spec)))
+}
+
+/// The first declared key that the user may not use as the command does.
+fn denied_key<'a>(rights: Rights<'_>, Call { spec, request }: &Call<'a>) -> Option<(Denial, &'a [u8])> {
+    if rights.on_all_keys(Access::Write).is_ok() {
+        return None;
+    }
+    let check = |(at, access): (usize, &str)| {
+        let needed = Modes { read: access.contains("access"), write: !access.starts_with("RO") };
+        let key = request.word(at);
+        rights.on_key_modes(needed, key).err().map(|denial| (denial, key))
+    };
+    // Only patterns tell a write from a write that reads, which may depend on the options.
+    if let Some(find) = spec.key_finder.filter(|_| rights.patterns().is_some()) {
+        return find(request).into_iter().find_map(check);
+    }
+    let keys = spec.declared_keys().filter(|keys| keys.access != "not_key");
+    keys.flat_map(|keys| keys.positions(request).map(|at| (at, keys.access))).find_map(check)
 }
 
 /// The first channel or pattern of a command that the user may not publish or subscribe to.
 fn denied_channel<'a>(rights: Rights<'_>, Call { spec, request }: &Call<'a>) -> Option<&'a [u8]> {
-    let channels = rights.restrictions().map_or(Channels::All, |own| own.channels);
-    let is_granted = |access, name| channels != Channels::None && rights.on_key(access, name).is_ok();
     match spec.control {
-        Some(Control::Subscribe(scope)) => request.words(1).find(|&name| {
-            // Each of their messages is checked.
-            let is_filtered = scope == Scope::Pattern || Notifications::is_channel(name);
-            !(is_granted(Access::Read, name) || (is_filtered && channels == Channels::All))
-        }),
+        Some(Control::Subscribe(scope)) => {
+            request.words(1).find(|name| rights.on_subscription(scope, name).is_err())
+        }
         None if spec.flags.has(Flags::PUBLISHES) => {
-            Some(request.word(1)).filter(|&name| !is_granted(Access::Write, name))
+            Some(request.word(1)).filter(|name| rights.on_channel(Access::Write, name).is_err())
         }
         _ => None,
     }

@@ -7,12 +7,12 @@ use bytes::{Buf, Bytes};
 
 use super::leader::{ScriptCall, Turn};
 use super::protocol::{Failure, Output, Protocol, Request, Requests, Tail, Token, Tokens};
-use super::spec::{Flags, Keys, Spec};
+use super::spec::{Flags, Spec};
 use super::table::Lookup;
 use crate::model::code::Code;
 use crate::model::{
-    Access, Command, Database, HashSlot, Key, KeyScope, Mutation, PopId, Principal, Receipts, Timestamp,
-    Version, Victims, WriteKind,
+    Command, Database, HashSlot, Key, KeyScope, Mutation, PopId, Principal, Receipts, Timestamp, Version,
+    Victims, WriteKind,
 };
 
 /// An upper bound for the encoding of a word, or of a watched key, without its bytes.
@@ -154,12 +154,6 @@ impl Call<'_> {
     pub(crate) fn key_names(&self) -> impl Iterator<Item = &[u8]> {
         let positions = self.spec.declared_keys().flat_map(|keys| keys.positions(&self.request));
         positions.map(|at| self.request.word(at))
-    }
-
-    /// The declared keys, each with the right that the command needs.
-    pub(crate) fn accesses(&self) -> impl Iterator<Item = (Access, &[u8])> {
-        let of = |keys: &Keys| keys.positions(&self.request).zip(std::iter::repeat(keys.right()));
-        self.spec.declared_keys().flat_map(of).map(|(at, access)| (access, self.request.word(at)))
     }
 
     /// The declared keys, each with its database.

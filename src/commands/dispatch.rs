@@ -2,7 +2,7 @@
 
 use tokio::time::Instant;
 
-use super::access::check_restrictions;
+use super::access::{check_keys, check_restrictions};
 use super::batch::Call;
 use super::leader::Leader;
 use super::notify;
@@ -14,10 +14,10 @@ use crate::store::View;
 /// Checks the rights to the declared keys. Returns whether one of them is empty or overlong.
 pub(super) fn admit(call @ Call { request, .. }: &Call<'_>, view: &mut View<'_>) -> Result<bool, Failure> {
     check_restrictions(view.rights(), call)?;
-    let mut has_invalid_key = false;
     // The view checks each access too, but a command may need a right that it happens not to use.
-    for (access, key) in call.accesses() {
-        view.authorize(access, key)?;
+    check_keys(view.rights(), call).map_err(|denial| view.deny(denial))?;
+    let mut has_invalid_key = false;
+    for key in call.key_names() {
         view.locate(request.database, key)?;
         has_invalid_key |= !Key::is_valid(key);
     }

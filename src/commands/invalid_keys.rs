@@ -39,7 +39,7 @@ impl<'a> Call<'a> {
 
     /// Rejects an overlong key before the command runs, whichever of its keys it would look at.
     pub(crate) fn check_key_lengths(&self) -> Result<(), KeyError> {
-        let longest = self.accesses().map(|(_, key)| key.len()).max().unwrap_or(0);
+        let longest = self.key_names().map(<[u8]>::len).max().unwrap_or(0);
         if longest > MAX_LONG_KEY_BYTES { Err(KeyError::TooLarge(longest)) } else { Ok(()) }
     }
 }

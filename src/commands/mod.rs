@@ -33,7 +33,6 @@ mod decimal;
 mod describe;
 mod dispatch;
 mod evaluate;
-pub(crate) mod glob;
 mod invalid_keys;
 mod leader;
 mod lua;
@@ -47,7 +46,10 @@ mod spec;
 mod table;
 mod target;
 
-pub(crate) use access::{Refusal, allows, check_restrictions, is_rule_name, may_monitor, refusal};
+pub(crate) use access::{
+    Refusal, allows, check_admin, check_keys, check_restrictions, is_rule_name, may_monitor, names_singly,
+    refusal,
+};
 pub(crate) use batch::{Absence, Batch, Call, Counts, Crossing, Replies, Status, Terms};
 pub(crate) use control::absent::{advice, is_absent};
 pub(crate) use control::connection::pong;

@@ -15,8 +15,7 @@ use super::server::store::{EVICTED, Store, now_ms};
 use super::server::value::{TEXT_END, stable_hash};
 use super::server::write::{self, CONFLICT};
 use crate::client::{Cmd, ErrorKind, Value, cmd};
-use crate::commands::glob;
-use crate::model::{ClockOffset, Database, Kind};
+use crate::model::{ClockOffset, Database, Kind, glob};
 use crate::rdb::{self, Head, Item, Piece, Visit, payload};
 use crate::store;
 

@@ -19,6 +19,7 @@ mod elements;
 mod entry;
 mod event;
 mod fields;
+pub(crate) mod glob;
 mod ids;
 mod key;
 mod level;
@@ -46,7 +47,10 @@ pub use account::{
     Access, AccountChange, Accounted, CredentialId, CredentialKind, Denial, Grant, NewCredential,
     PasswordHash, Permissions, Principal, Role, SecretHash, UserId, UserName,
 };
-pub(crate) use account::{AllKeys, Channels, Credential, PermissionError, Restrictions, User};
+pub(crate) use account::{
+    AllKeys, Channels, Credential, KeyPattern, Modes, Pattern, Patterns, PermissionError, Reach,
+    Restrictions, Shape, User,
+};
 pub(crate) use classes::{Ceiling, Class, EvictionRules, RuleTarget, Victims};
 pub(crate) use clock_offset::ClockOffset;
 pub(crate) use codec::AccountRecord;

@@ -11,6 +11,7 @@ use tokio::time::Instant;
 use super::caller::{Caller, Origin};
 use super::error::Error;
 use super::memory::{Part, Share};
+use crate::commands::Spec;
 use crate::model::{CredentialId, Principal, Tag};
 use crate::raft::{Liveness, WriteOptions};
 
@@ -36,6 +37,8 @@ pub(crate) struct Requester {
     pub(crate) tag: Option<Tag>,
     /// Whether the client knows the shard map. Its requests cover this shard, and other keys get [`Error::Moved`].
     pub(crate) is_own_shard_only: bool,
+    /// The Redis command that asks for the work of an admin. ACL rules may give it to a user who is no admin.
+    pub(crate) command: Option<&'static Spec>,
 }
 
 impl Requester {

@@ -2,12 +2,11 @@
 
 use bytes::Bytes;
 
-use crate::commands::glob;
 use crate::commands::leader::Leader;
 use crate::commands::protocol::{Failure, Output, Request};
 use crate::commands::spec::{Control, Family, Spread, row};
 use crate::model::limits::{MAX_CHANNEL_BYTES, MAX_PATTERN_BYTES};
-use crate::model::{Access, Message, Scope};
+use crate::model::{Access, Message, Scope, glob};
 use crate::store::{Fault, View};
 
 const SUBSCRIPTION: &str = "pubsub noscript loading stale sets_up";
@@ -111,7 +110,7 @@ fn channels(
     let pattern = if request.len() == 3 { request.word(2) } else { b"*" };
     let mut found = Vec::new();
     for name in names(scope(request), leader) {
-        if view.rights().on_key(Access::Read, &name).is_ok() && matches(pattern, &name, view)? {
+        if view.rights().on_channel(Access::Read, &name).is_ok() && matches(pattern, &name, view)? {
             found.push(name);
         }
     }
@@ -138,7 +137,7 @@ fn count_subscribers(
 ) -> Result<(), Failure> {
     output.array(2 * (request.len() - 2));
     for name in request.words(2) {
-        view.authorize(Access::Read, name)?;
+        view.authorize_channel(Access::Read, name)?;
         output.bulk(name);
         output.integer(leader.census.count(scope(request), name) as i64);
     }

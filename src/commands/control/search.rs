@@ -1,10 +1,9 @@
 //! KEYS, SCAN and RANDOMKEY inside a script, where they see its writes. A connection runs them page by page instead.
 
-use crate::commands::glob;
 use crate::commands::leader::Leader;
 use crate::commands::protocol::{Failure, Output, Request};
 use crate::model::limits::MAX_SCAN_ITEMS;
-use crate::model::{Access, Database, Key, Kind};
+use crate::model::{Access, Database, Key, Kind, glob};
 use crate::store::{KeyScan, View};
 
 /// The memory of a key that a search opens, beside its bytes.

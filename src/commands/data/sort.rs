@@ -1,7 +1,8 @@
 //! SORT: orders the elements of a list, set or sorted set, by themselves or by the values of other keys.
 //!
 //! ALPHA compares bytes, so the order does not depend on a node's locale. The table cannot declare the keys of BY,
-//! GET and STORE: the view checks the right to each when the handler opens it.
+//! GET and STORE: the view checks the right to each when the handler opens it. As in Redis, a user with key patterns
+//! needs all keys for BY and GET.
 
 use std::borrow::Cow;
 use std::cmp::Ordering;
@@ -99,7 +100,7 @@ struct Options<'a> {
 }
 
 impl<'a> Options<'a> {
-    fn parse(request: &Request<'a>, may_store: bool) -> Result<Options<'a>, Failure> {
+    fn parse(request: &Request<'a>, may_store: bool, may_look_up: bool) -> Result<Options<'a>, Failure> {
         let mut options = Options {
             database: request.database,
             by: Some(Pattern::Element),
@@ -126,8 +127,18 @@ impl<'a> Options<'a> {
             } else if args.option("BY", 1) {
                 // One pattern without `*` turns sorting off, whatever follows.
                 let pattern = Pattern::parse(args.word()?);
+                if !may_look_up && matches!(pattern, Pattern::Key { .. }) {
+                    return Err(Failure::of(
+                        "ERR BY option of SORT denied due to insufficient ACL permissions.",
+                    ));
+                }
                 options.by = options.by.and(matches!(pattern, Pattern::Key { .. }).then_some(pattern));
             } else if args.option("GET", 1) {
+                if !may_look_up {
+                    return Err(Failure::of(
+                        "ERR GET option of SORT denied due to insufficient ACL permissions.",
+                    ));
+                }
                 options.get.push(Pattern::parse(args.word()?));
             } else {
                 return Err(Failure::SYNTAX);
@@ -206,7 +217,9 @@ fn sort(
     output: &mut Output,
     may_store: bool,
 ) -> Result<(), Failure> {
-    let mut options = Options::parse(request, may_store)?;
+    let rights = view.rights();
+    let may_look_up = rights.patterns().is_none() || rights.on_all_keys(Access::Read).is_ok();
+    let mut options = Options::parse(request, may_store, may_look_up)?;
     let destination = options.store.map(|at| request.key(at)).transpose()?;
     if let Some(destination) = &destination {
         view.authorize(Access::Write, destination.as_bytes())?;

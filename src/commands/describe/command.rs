@@ -2,11 +2,11 @@
 
 use super::help::help;
 use super::syntax::{self, Argument};
-use crate::commands::glob;
 use crate::commands::protocol::{Failure, Output, Request, Requests};
 use crate::commands::renames::is_renamed;
 use crate::commands::spec::{Control, Keys, Spec};
 use crate::commands::table::{self, all, find, named, subcommands};
+use crate::model::glob;
 
 /// Most bytes of patterns or names in one command: twice the longest key. Each byte multiplies the work or the reply.
 const MAX_SEARCH_BYTES: usize = 8 << 10;

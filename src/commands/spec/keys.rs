@@ -1,7 +1,6 @@
 //! The positions of the keys among the words of a command.
 
 use crate::commands::protocol::{Request, integer};
-use crate::model::Access;
 
 /// Some keys of a command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -50,11 +49,6 @@ impl Keys {
     /// Whether the command returns what it removes from them.
     pub(super) fn is_taken_from(&self) -> bool {
         self.access.ends_with("access delete")
-    }
-
-    /// The right that the command needs.
-    pub(crate) fn right(&self) -> Access {
-        if self.access.starts_with("RO") { Access::Read } else { Access::Write }
     }
 
     /// The same keys as the key specs of Redis have them: one for each option.

@@ -1,7 +1,6 @@
 //! The treatment of each directive of Redis 7, Redis 8 and Valkey. The lists hold globs.
 
-use crate::commands::glob;
-use crate::model::Setting;
+use crate::model::{Setting, glob};
 
 /// Beside the names of the cluster settings.
 const TRANSLATED: &str = "aclfile appenddirname appendfilename appendfsync appendonly auto-aof-rewrite-percentage bind \

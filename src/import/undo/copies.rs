@@ -6,12 +6,11 @@ use std::hash::{BuildHasher, RandomState};
 
 use super::socket::{Mode, Scan, Socket, retry};
 use crate::client::cmd;
-use crate::commands::glob;
 use crate::import::error::Error;
 use crate::import::server::layout::{Layout, MARK, is_internal};
 use crate::import::server::store::now_ms;
 use crate::model::limits::{MAX_KEY_BYTES, MAX_RULE_PREFIX_BYTES};
-use crate::model::{EvictionRules, Key};
+use crate::model::{EvictionRules, Key, glob};
 use crate::store::UNDO_RECORD_COST;
 
 /// It leaves room for a prefix, the mark and a hash tag.

@@ -8,13 +8,14 @@ use super::copies::is_copy;
 use super::socket::{BATCH_KEYS, Mode};
 use super::space::Space;
 use crate::client::{Cmd, cmd};
-use crate::commands::{Conflict, Offer, glob};
+use crate::commands::{Conflict, Offer};
 use crate::import::error::Error;
 use crate::import::server::order::Turn;
 use crate::import::server::store::now_ms;
 use crate::import::server::write;
 use crate::model::{
     Class, ClockOffset, Database, Elements, EvictionRules, Key, Kind, Slot, StreamId, Timestamp, Victims,
+    glob,
 };
 use crate::rdb::{Piece, payload};
 use crate::store::{Entry, Store, Stream, value_hash};

@@ -6,8 +6,10 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
-use super::restrictions::{AllKeys, Restrictions};
+use super::patterns::{KeyPattern, Modes, Patterns, Shape};
+use super::restrictions::{AllKeys, Channels, Reach, Restrictions};
 use crate::model::limits::{MAX_GRANTS, MAX_PREFIX_BYTES};
+use crate::model::message::{Notifications, Scope};
 
 /// The role of a user or a token. Each role includes those before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -60,6 +62,12 @@ pub enum Access {
     Read,
     /// Change it.
     Write,
+}
+
+impl From<Access> for Modes {
+    fn from(access: Access) -> Modes {
+        Modes { read: true, write: access == Access::Write }
+    }
 }
 
 /// Access to the keys that begin with a prefix. `Debug` prints the length only: keys never reach logs.
@@ -129,17 +137,40 @@ impl Permissions {
         Ok(Permissions { role, grants, restrictions: None })
     }
 
-    /// Another role on the same keys. An admin has all keys.
+    /// Another role on the same keys, without ACL rules. An admin has all keys.
     pub(crate) fn with_role(&self, role: Role) -> Permissions {
-        if role == Role::Admin { Permissions::ALL } else { Permissions { role, ..self.clone() } }
+        if role == Role::Admin {
+            return Permissions::ALL;
+        }
+        Permissions { role, grants: self.grants.clone(), restrictions: None }
     }
 
-    pub(crate) fn restricted(self, restrictions: Restrictions) -> Permissions {
+    /// Patterns replace the grants. The new ones only describe them.
+    pub(crate) fn restricted(mut self, restrictions: Restrictions) -> Permissions {
+        if let Reach::Patterns { patterns, .. } = &restrictions.reach {
+            self.grants = described(patterns.keys(), self.role);
+        }
         Permissions { restrictions: Some(Arc::new(restrictions)), ..self }
     }
 
     pub(crate) fn restrictions(&self) -> Option<&Restrictions> {
         self.restrictions.as_deref()
+    }
+
+    /// Whether the user has rules that only Redis commands obey. Other protocols must reject it.
+    pub(crate) fn has_acl_rules(&self) -> bool {
+        self.reach().is_some_and(|reach| !matches!(reach, Reach::Patterns { equals_role: true, .. }))
+    }
+
+    pub(crate) fn patterns(&self) -> Option<&Patterns> {
+        match self.reach()? {
+            Reach::Patterns { patterns, .. } => Some(patterns),
+            Reach::Grants { .. } => None,
+        }
+    }
+
+    fn reach(&self) -> Option<&Reach> {
+        self.restrictions().map(|restrictions| &restrictions.reach)
     }
 
     /// Whether the user is disabled.
@@ -159,6 +190,15 @@ impl Permissions {
 
     /// Whether these allow `access` to a key.
     pub(crate) fn allow(&self, access: Access, key: &[u8]) -> bool {
+        self.allow_modes(access.into(), key)
+    }
+
+    /// Whether these allow some uses of a key. Only a pattern can allow writes without reads.
+    pub(crate) fn allow_modes(&self, needed: Modes, key: &[u8]) -> bool {
+        if let Some(patterns) = self.patterns() {
+            return patterns.allow_key(needed, key);
+        }
+        let access = if needed.write { Access::Write } else { Access::Read };
         let covers = |(at, grant): (usize, &Grant)| {
             grant.access >= access
                 && key.starts_with(&grant.prefix)
@@ -170,17 +210,62 @@ impl Permissions {
 
     /// Whether the grant at this position is for one key.
     pub(crate) fn is_exact(&self, grant: usize) -> bool {
-        self.restrictions().is_some_and(|own| own.exact & (1 << grant) != 0)
+        matches!(self.reach(), Some(Reach::Grants { exact, .. }) if exact & (1 << grant) != 0)
     }
 
     /// Whether these allow `access` to every key.
     pub(crate) fn allow_all(&self, access: Access) -> bool {
-        self.allow_in_general(access) && self.grants.is_empty()
+        match self.patterns() {
+            Some(patterns) => patterns.allow_all_keys(access.into()),
+            None => self.allow_in_general(access) && self.grants.is_empty(),
+        }
+    }
+
+    /// Whether these allow to publish on a channel, or for [`Access::Read`] to see it and its messages. Grants cover a
+    /// channel as they cover the key of that name.
+    pub(crate) fn allow_channel(&self, access: Access, channel: &[u8]) -> bool {
+        match self.reach() {
+            Some(Reach::Patterns { patterns, .. }) => patterns.allow_channel(channel),
+            Some(Reach::Grants { channels: Channels::None, .. }) if access == Access::Write => false,
+            _ => self.allow(access, channel),
+        }
+    }
+
+    /// Whether these allow a subscription. Each of its messages is checked too.
+    pub(crate) fn allow_subscription(&self, scope: Scope, name: &[u8]) -> bool {
+        match self.reach() {
+            Some(Reach::Patterns { patterns, .. }) if scope == Scope::Pattern => {
+                patterns.allow_channel_pattern(name)
+            }
+            Some(Reach::Grants { channels: Channels::None, .. }) => false,
+            None | Some(Reach::Grants { channels: Channels::All, .. })
+                if scope == Scope::Pattern || Notifications::is_channel(name) =>
+            {
+                true
+            }
+            _ => self.allow_channel(Access::Read, name),
+        }
     }
 
     fn allow_in_general(&self, access: Access) -> bool {
-        let has_no_keys = |own: &Restrictions| own.all_keys == AllKeys::None && self.grants.is_empty();
-        (access == Access::Read || self.role >= Role::Editor) && !self.restrictions().is_some_and(has_no_keys)
+        let has_no_keys = self.grants.is_empty()
+            && matches!(self.reach(), Some(Reach::Grants { all_keys: AllKeys::None, .. }));
+        (access == Access::Read || self.role >= Role::Editor) && !has_no_keys
+    }
+}
+
+/// The grants that the lists of users show for patterns. A glob appears as its text.
+fn described(keys: &[KeyPattern], role: Role) -> Vec<Grant> {
+    let grant = |key: &KeyPattern| Grant {
+        prefix: match key.pattern.shape() {
+            Shape::Name(prefix) | Shape::Prefix(prefix) => prefix.clone(),
+            Shape::Glob => key.pattern.text().clone(),
+        },
+        access: if key.modes.write { Access::Write } else { Access::Read },
+    };
+    match keys {
+        [only] if only.pattern.is_all() && (only.modes == Modes::BOTH || role == Role::Reader) => Vec::new(),
+        keys => keys.iter().map(grant).collect(),
     }
 }
 

@@ -11,6 +11,7 @@
 mod access;
 mod change;
 mod credential;
+mod patterns;
 mod principal;
 mod restrictions;
 mod user;
@@ -20,7 +21,8 @@ pub use access::{Access, Grant, Permissions, Role};
 pub use change::{AccountChange, Accounted, NewCredential};
 pub(crate) use credential::Credential;
 pub use credential::{CredentialId, CredentialKind, SecretHash};
+pub(crate) use patterns::{KeyPattern, Modes, Pattern, Patterns, Shape};
 pub use principal::{Denial, Principal};
-pub(crate) use restrictions::{AllKeys, Channels, Restrictions};
+pub(crate) use restrictions::{AllKeys, Channels, Reach, Restrictions};
 pub(crate) use user::User;
 pub use user::{PasswordHash, UserId, UserName};

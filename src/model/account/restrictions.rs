@@ -1,7 +1,9 @@
 //! The ACL rules of a user that a role and grants do not express.
 
-/// The channels that a user may use. Grants limit channels in any case.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+use super::patterns::Patterns;
+
+/// The channels that a user with grants may use. The grants limit channels in any case.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Channels {
     None = 0,
     /// Only names and patterns that begin with a granted prefix.
@@ -21,17 +23,32 @@ pub(crate) enum AllKeys {
     Write = 2,
 }
 
-/// Takes rights away from a role and its grants. Needs feature level 5.
+/// Needs feature level 5.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Restrictions {
     /// Whether the user is disabled: no password, session or token works.
     pub(crate) is_off: bool,
-    pub(crate) all_keys: AllKeys,
-    pub(crate) channels: Channels,
     /// Rules such as `+@all -@dangerous +info`. The last one that matches a command decides.
     pub(crate) commands: String,
-    /// Bit `n` limits grant `n` to the key that equals its prefix. Needs feature level 6.
-    pub(crate) exact: u64,
+    pub(crate) reach: Reach,
+}
+
+/// The keys and channels of a user with ACL rules.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Reach {
+    /// Takes rights away from the grants, which cover both keys and channels.
+    Grants {
+        all_keys: AllKeys,
+        channels: Channels,
+        /// Bit `n` limits grant `n` to the key that equals its prefix. Needs feature level 6.
+        exact: u64,
+    },
+    /// Takes the place of the grants. Needs feature level 10.
+    Patterns {
+        patterns: Patterns,
+        /// Whether the user has all channels, and all commands of its role on key prefixes. No rule then concerns HTTP.
+        equals_role: bool,
+    },
 }
 
 impl Channels {

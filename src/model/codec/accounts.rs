@@ -12,9 +12,9 @@ use super::decode::{DecodeError, Reader, unknown};
 use super::encode::Writer;
 use crate::model::limits::MAX_LABEL_BYTES;
 use crate::model::{
-    Access, AccountChange, AllKeys, Channels, Credential, CredentialId, CredentialKind, Grant, Level,
-    NewCredential, PasswordHash, Permissions, Principal, Restrictions, Role, SecretHash, Timestamp, Ttl,
-    User, UserId, UserName,
+    Access, AccountChange, AllKeys, Channels, Credential, CredentialId, CredentialKind, Grant, KeyPattern,
+    Level, Modes, NewCredential, PasswordHash, Pattern, Patterns, Permissions, Principal, Reach,
+    Restrictions, Role, SecretHash, Timestamp, Ttl, User, UserId, UserName,
 };
 
 /// A user, a session or a token.
@@ -169,24 +169,54 @@ impl Writer {
 
     /// The role, two parts for each grant, and from level 5 on perhaps one part with restrictions.
     fn permissions(&mut self, permissions: &Permissions) {
-        self.array(1 + 2 * permissions.grants().len() + usize::from(permissions.restrictions().is_some()));
+        let grants = if permissions.patterns().is_some() { &[] } else { permissions.grants() };
+        self.array(1 + 2 * grants.len() + usize::from(permissions.restrictions().is_some()));
         self.uint(match permissions.role() {
             Role::Reader => 0,
             Role::Editor => 1,
             Role::Admin => 2,
         });
-        for grant in permissions.grants() {
+        for grant in grants {
             self.uint(u64::from(grant.access == Access::Write));
             self.binary(&grant.prefix);
         }
         if let Some(restrictions) = permissions.restrictions() {
-            self.array(4 + usize::from(restrictions.exact != 0));
-            self.uint(u64::from(restrictions.is_off));
-            self.uint(restrictions.all_keys as u64);
-            self.uint(restrictions.channels as u64);
-            self.binary(restrictions.commands.as_bytes());
-            if restrictions.exact != 0 {
-                self.uint(restrictions.exact);
+            self.restrictions(restrictions);
+        }
+    }
+
+    /// ```text
+    /// grants    [is_off, all_keys, channels, commands, exact unless 0]
+    /// patterns  [is_off, commands, [equals_role, [[modes, pattern], ...], [channel pattern, ...]]]
+    /// ```
+    ///
+    /// `modes` is 0 to read, 1 to read and write, and 2 to write.
+    fn restrictions(&mut self, Restrictions { is_off, commands, reach }: &Restrictions) {
+        match reach {
+            &Reach::Grants { all_keys, channels, exact } => {
+                self.array(4 + usize::from(exact != 0));
+                self.uint(u64::from(*is_off));
+                self.uint(all_keys as u64);
+                self.uint(channels as u64);
+                self.binary(commands.as_bytes());
+                if exact != 0 {
+                    self.uint(exact);
+                }
+            }
+            Reach::Patterns { patterns, equals_role } => {
+                self.array(3);
+                self.uint(u64::from(*is_off));
+                self.binary(commands.as_bytes());
+                self.array(3);
+                self.uint(u64::from(*equals_role));
+                self.array(patterns.keys().len());
+                for key in patterns.keys() {
+                    self.array(2);
+                    self.uint(u64::from(key.modes.write) + u64::from(!key.modes.read));
+                    self.binary(key.pattern.text());
+                }
+                self.array(patterns.channels().len());
+                patterns.channels().iter().for_each(|pattern| self.binary(pattern.text()));
             }
         }
     }
@@ -361,18 +391,51 @@ impl Reader<'_> {
         let rest = parts.checked_sub(1).ok_or_else(|| self.malformed("permissions"))?;
         let grants = (0..rest / 2).map(|_| self.grant()).collect::<Result<_, _>>()?;
         let permissions = Permissions::new(role, grants).map_err(|_| self.malformed("permissions"))?;
-        Ok(if rest % 2 == 0 { permissions } else { permissions.restricted(self.restrictions()?) })
+        if rest % 2 == 0 {
+            return Ok(permissions);
+        }
+        let restrictions = self.restrictions()?;
+        if rest > 1 && matches!(restrictions.reach, Reach::Patterns { .. }) {
+            return Err(self.malformed("grants or patterns"));
+        }
+        Ok(permissions.restricted(restrictions))
     }
 
     fn restrictions(&mut self) -> Result<Restrictions, DecodeError> {
-        let parts @ (4 | 5) = self.array("restrictions")? else { return Err(self.malformed("restrictions")) };
-        Ok(Restrictions {
-            is_off: self.one_of([false, true], "state of a user")?,
-            all_keys: self.one_of(AllKeys::ALL, "access to all keys")?,
-            channels: self.one_of(Channels::ALL, "access to channels")?,
-            commands: self.text("command rules")?,
-            exact: if parts == 5 { self.uint("exact keys")? } else { 0 },
-        })
+        let parts @ 3..=5 = self.array("restrictions")? else { return Err(self.malformed("restrictions")) };
+        let is_off = self.one_of([false, true], "state of a user")?;
+        if parts == 3 {
+            return Ok(Restrictions {
+                is_off,
+                commands: self.text("command rules")?,
+                reach: self.patterns()?,
+            });
+        }
+        let all_keys = self.one_of(AllKeys::ALL, "access to all keys")?;
+        let channels = self.one_of(Channels::ALL, "access to channels")?;
+        let commands = self.text("command rules")?;
+        let exact = if parts == 5 { self.uint("exact keys")? } else { 0 };
+        Ok(Restrictions { is_off, commands, reach: Reach::Grants { all_keys, channels, exact } })
+    }
+
+    fn patterns(&mut self) -> Result<Reach, DecodeError> {
+        self.array_of(3, "patterns")?;
+        let equals_role = self.one_of([false, true], "kind of rules")?;
+        let keys = (0..self.array("key patterns")?).map(|_| self.key_pattern()).collect::<Result<_, _>>()?;
+        let channels =
+            (0..self.array("channel patterns")?).map(|_| self.pattern()).collect::<Result<_, _>>()?;
+        let patterns = Patterns::new(keys, channels).map_err(|_| self.malformed("patterns"))?;
+        Ok(Reach::Patterns { patterns, equals_role })
+    }
+
+    fn key_pattern(&mut self) -> Result<KeyPattern, DecodeError> {
+        self.array_of(2, "a key pattern")?;
+        let modes = self.one_of([Modes::READ, Modes::BOTH, Modes::WRITE], "modes of a pattern")?;
+        Ok(KeyPattern { modes, pattern: self.pattern()? })
+    }
+
+    fn pattern(&mut self) -> Result<Pattern, DecodeError> {
+        Ok(Pattern::new(&self.binary("a pattern")?))
     }
 
     /// The choice whose position is the next code.

@@ -4,9 +4,9 @@ use std::pin::pin;
 
 use tokio::time::Instant;
 
-use crate::commands::{Failure, Output, Request, ScanOptions, glob};
+use crate::commands::{Failure, Output, Request, ScanOptions};
 use crate::model::limits::{MAX_READ_BYTES, MAX_SCAN_ITEMS};
-use crate::model::{Item, Key, Kind, Listing, Reason};
+use crate::model::{Item, Key, Kind, Listing, Reason, glob};
 use crate::resp::session::Session;
 use crate::service::{Describe, Error, KeyScan, Removal, protect};
 

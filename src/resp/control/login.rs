@@ -59,12 +59,12 @@ pub(crate) fn authorize(session: &Session, call: &Call<'_>) -> Result<(), Failur
     };
     let principal = session.principal();
     kv.knows(&principal)?;
-    let denial = match if is_for_admins { kv.trusts(&principal) } else { Ok(()) } {
+    let denial = match if is_for_admins { kv.access.trusts_with(&principal, Some(spec)) } else { Ok(()) } {
         Err(Error::Forbidden) => {
             Some(Failure::no_command(&kv.name_of(&principal).unwrap_or_default(), spec.name))
         }
         Err(error) => return Err(error.into()),
-        Ok(()) => kv.access.check_restrictions(&principal, &[*call]).err(),
+        Ok(()) => kv.access.check_restrictions(&principal, call).err(),
     };
     if let Some(failure) = denial {
         log::note(session, call, session.queue.is_some());

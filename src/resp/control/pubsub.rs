@@ -6,8 +6,8 @@ use super::acl::log;
 use super::cluster::map::Map;
 use super::cluster::sentinel;
 use super::keyspace::STEPS_A_TURN;
-use crate::commands::{Call, Failure, Flags, Output, Request, Spec, check_channel, find, glob};
-use crate::model::{HashSlot, Scope};
+use crate::commands::{Call, Failure, Flags, Output, Request, Spec, check_channel, find};
+use crate::model::{HashSlot, Scope, glob};
 use crate::resp::session::Session;
 
 /// Maximum subscriptions of a connection to channels, and to patterns. Every message is matched against all patterns.

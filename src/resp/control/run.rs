@@ -6,7 +6,7 @@ use super::{
     acl, client, configuration, connection, info, keyspace, login, persistence, pubsub, server, tracking,
 };
 use crate::boxed::boxed;
-use crate::commands::{Control, Failure, Output, Request, check_search, describer};
+use crate::commands::{Control, Failure, Output, Request, check_search, describer, find};
 use crate::resp::session::Session;
 
 /// Runs a command of the connection or the node. Commands of transactions do not run here.
@@ -45,10 +45,13 @@ pub(crate) async fn run(
             Control::Keys | Control::Scan | Control::ConfigGet => check_search(&request)?,
             _ => {}
         }
-        match on_connection(control, session, &request, output) {
-            Some(done) => done,
-            None => on_node(control, session, &request, output).await,
+        if let Some(done) = on_connection(control, session, &request, output) {
+            return done;
         }
+        session.requester.command = find(&request).ok();
+        let done = on_node(control, session, &request, output).await;
+        session.requester.command = None;
+        done
     })
     .await
 }

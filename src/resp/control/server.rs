@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::connection::ok;
 use crate::clock::{Clock, SystemClock};
 use crate::commands::{Failure, Output, Request, all};
-use crate::resp::session::Session;
+use crate::resp::session::{REDACTED, Session};
 
 /// Entries that SLOWLOG GET returns by default.
 const SLOW_REQUESTS: i64 = 10;
@@ -31,7 +31,9 @@ pub(super) fn slow_log(session: &Session, request: &Request<'_>, output: &mut Ou
         _ => return Err(Failure::usage(request)),
     };
     let count = count.ok_or(Failure::of("ERR count should be greater than or equal to -1"))?;
-    let max_entries = session.shared.gate.kv()?.settings.slow_entries();
+    let kv = session.shared.gate.kv()?;
+    let max_entries = kv.settings.slow_entries();
+    let shows_arguments = kv.access.reads_all_keys(&session.principal());
     let entries = session.shared.slow_log.newest(usize::try_from(count).unwrap_or(usize::MAX), max_entries);
     output.array(entries.len());
     for entry in entries {
@@ -40,7 +42,9 @@ pub(super) fn slow_log(session: &Session, request: &Request<'_>, output: &mut Ou
         output.integer((entry.at.0 / 1_000) as i64);
         output.integer(entry.duration.as_micros() as i64);
         output.array(entry.words.len());
-        entry.words.iter().for_each(|word| output.bulk(word));
+        for (at, word) in entry.words.iter().enumerate() {
+            output.bulk(if at == 0 || shows_arguments { word } else { REDACTED });
+        }
         output.bulk(entry.address.as_bytes());
         output.bulk(entry.name.as_bytes());
     }

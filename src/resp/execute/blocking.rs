@@ -27,7 +27,6 @@ use super::outlet::Outlet;
 use super::{evaluate, handover};
 use crate::boxed::boxed;
 use crate::commands::{Call, Failure, Output, Protocol, Replies, Requests, Terms, Turn, Wait};
-use crate::model::Access;
 use crate::resp::session::{Session, Unblock};
 use crate::service::{Consistency, Error, Executed, Kv, Waiter};
 
@@ -214,8 +213,7 @@ impl<'a> Blocked<'a> {
     /// Checks that the client may still use its keys.
     async fn check_rights(&mut self, session: &Session) -> Result<(), Error> {
         let (kv, call) = (self.kv, self.call);
-        let access = if call.spec.writes() { Access::Write } else { Access::Read };
-        let check = || kv.access.may_wait(&session.principal(), access, call.key_names());
+        let check = || kv.access.may_wait(&session.principal(), &call);
         if check().is_ok() {
             return Ok(());
         }

@@ -6,11 +6,11 @@ use bytes::Bytes;
 use tokio::sync::mpsc::Receiver;
 
 use super::outlet::Outlet;
-use crate::commands::{Failure, Output};
+use crate::commands::{Failure, Output, named};
 use crate::model::sha1_hex;
 use crate::resp::control::NO_REPLICAS;
 use crate::resp::session::Session;
-use crate::service::Error;
+use crate::service::{Error, Requester};
 
 pub(super) async fn run(session: &mut Session, outlet: &mut Outlet<'_>) -> Result<(), Failure> {
     if !session.wants_rdb {
@@ -18,7 +18,8 @@ pub(super) async fn run(session: &mut Session, outlet: &mut Outlet<'_>) -> Resul
     }
     let mut random = [0; 20];
     getrandom::fill(&mut random).map_err(|_| Error::Internal)?;
-    let pieces = session.shared.gate.kv()?.backups.export(&session.caller()).await?;
+    let caller = Requester { command: named(b"sync"), ..session.caller() };
+    let pieces = session.shared.gate.kv()?.backups.export(&caller).await?;
     // After a failure the client misses the second mark.
     _ = send(&sha1_hex(&random), pieces, session, outlet).await;
     session.is_closing = true;

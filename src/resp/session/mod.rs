@@ -26,6 +26,7 @@ pub(crate) use pipeline::is_retried;
 pub(crate) use relay::{Relay, receive_invalidations};
 pub(crate) use replies::Replies;
 pub(crate) use sentinel::{SWITCH_MASTER, Sentinel};
+pub(super) use slow_log::REDACTED;
 pub(crate) use slow_log::SlowLog;
 pub(crate) use state::ReadUsage;
 pub use state::Usage;

@@ -8,8 +8,8 @@ use std::collections::BTreeSet;
 use bytes::Bytes;
 
 use super::clients::Labels;
-use crate::commands::{Output, glob};
-use crate::model::Scope;
+use crate::commands::Output;
+use crate::model::{Scope, glob};
 use crate::net::Busy;
 
 /// The channel on which Sentinel announces a new master.

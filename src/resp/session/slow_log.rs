@@ -26,6 +26,9 @@ const MAX_BYTES: usize = 16 << 20;
 const ENTRY_BYTES: usize = 160;
 const WORD_BYTES: usize = 32;
 
+/// Stands for a word that the reader of a log must not see.
+pub(crate) const REDACTED: &[u8] = b"(redacted)";
+
 /// A slow command.
 #[derive(Debug)]
 pub(crate) struct SlowEntry {
@@ -117,7 +120,7 @@ impl SlowEntry {
 fn words(Call { spec, request }: &Call<'_>) -> Vec<Vec<u8>> {
     let is_secret = spec.flags.has(Flags::NO_AUTH) || spec.flags.has(Flags::ADMIN);
     let shown = if is_secret { spec.name.split('|').count() } else { usize::MAX };
-    let word = |(at, word): (usize, &[u8])| if at < shown { clipped(word) } else { b"(redacted)".to_vec() };
+    let word = |(at, word): (usize, &[u8])| if at < shown { clipped(word) } else { REDACTED.to_vec() };
     shortened(request.words(0).enumerate().map(word), request.len())
 }
 

@@ -49,7 +49,7 @@ impl AuditTrail {
         about: &str,
         work: impl Future<Output = Result<T, impl Into<Error>>> + Send,
     ) -> Result<T, Error> {
-        self.access.administers(&caller.principal).await?;
+        self.access.administers_by(&caller.principal, caller.command).await?;
         self.audited(caller, action, about, work).await
     }
 

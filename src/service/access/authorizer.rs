@@ -13,9 +13,9 @@ use std::sync::OnceLock;
 use tokio::time::Instant;
 
 use super::configured::ConfiguredUsers;
-use crate::commands::{Call, Failure, Refusal, check_restrictions, refusal};
-use crate::model::{Access, Notifications, Principal, Role, Scope, UserName};
-use crate::raft::{Consistency, Node, ReadError};
+use crate::commands::{Call, Failure, Refusal, Spec, check_admin, check_keys, check_restrictions, refusal};
+use crate::model::{Access, Patterns, Principal, Role, Scope, UserName};
+use crate::raft::{Consistency, Node, Permit, ReadError};
 use crate::service::config::Config;
 use crate::service::error::Error;
 
@@ -80,6 +80,15 @@ impl Authorizer {
     /// [`Error::Unauthenticated`], [`Error::Forbidden`]; and [`Error::NoLeader`], because only a leader can confirm
     /// that the session is still valid. The node's own machine needs no leader.
     pub(crate) async fn administers(&self, principal: &Principal) -> Result<(), Error> {
+        self.administers_by(principal, None).await
+    }
+
+    /// As [`Authorizer::administers`], but ACL rules that name `command` suffice too.
+    pub(crate) async fn administers_by(
+        &self,
+        principal: &Principal,
+        command: Option<&Spec>,
+    ) -> Result<(), Error> {
         if *principal == Principal::Node {
             return Ok(());
         }
@@ -88,7 +97,7 @@ impl Authorizer {
             false => Some(ReadError::NoLeader),
         };
         let (judged, is_empty) = self.node.known_accounts(|accounts, now| {
-            (accounts.rights(principal, now).as_role(Role::Admin), accounts.is_empty())
+            (check_admin(accounts.rights(principal, now), command), accounts.is_empty())
         });
         judged?;
         leader.filter(|_| !is_empty).map_or(Ok(()), |error| Err(error.into()))
@@ -117,7 +126,12 @@ impl Authorizer {
     /// As [`Authorizer::administers`], but at once, for operations of this node alone. A former admin can go on for
     /// `auth.max_stale_ms` at most.
     pub(crate) fn trusts(&self, principal: &Principal) -> Result<(), Error> {
-        self.node.known_accounts(|accounts, now| accounts.rights(principal, now).as_role(Role::Admin))?;
+        self.trusts_with(principal, None)
+    }
+
+    /// As [`Authorizer::trusts`], but ACL rules that name `command` suffice too.
+    pub(crate) fn trusts_with(&self, principal: &Principal, command: Option<&Spec>) -> Result<(), Error> {
+        self.node.known_accounts(|accounts, now| check_admin(accounts.rights(principal, now), command))?;
         match !self.node.has_users() || self.node.has_heard_leader(self.config.accounts.max_stale) {
             true => Ok(()),
             false => Err(Error::NoLeader),
@@ -164,37 +178,42 @@ impl Authorizer {
         refusal(permit.rights(), call)
     }
 
-    /// Checks commands against the ACL rules that this node knows for `principal`.
-    pub(crate) fn check_restrictions(
-        &self,
-        principal: &Principal,
-        calls: &[Call<'_>],
-    ) -> Result<(), Failure> {
-        if *principal == Principal::Anonymous {
-            return Ok(());
-        }
-        let restricted = self.node.known_accounts(|accounts, now| {
-            let rights = accounts.rights(principal, now);
-            rights.restrictions().map(|_| rights.permit())
-        });
-        let Some(permit) = restricted else { return Ok(()) };
-        calls.iter().try_for_each(|call| check_restrictions(permit.rights(), call))
+    /// Checks a command against the ACL rules that this node knows for `principal`.
+    pub(crate) fn check_restrictions(&self, principal: &Principal, call: &Call<'_>) -> Result<(), Failure> {
+        self.restricted(principal).map_or(Ok(()), |permit| check_restrictions(permit.rights(), call))
     }
 
-    /// Checks the right of a blocked client to its keys, by the accounts that this node has.
-    pub(crate) fn may_wait<'k>(
-        &self,
-        principal: &Principal,
-        access: Access,
-        mut keys: impl Iterator<Item = &'k [u8]>,
-    ) -> Result<(), Error> {
-        if *principal == Principal::Anonymous && !self.node.has_users() {
-            return Ok(());
+    /// Whether commands may reach the store as a plan. The store checks only keys then, and takes every write for a read too.
+    pub(crate) fn allows_plan(&self, principal: &Principal, calls: &[Call<'_>]) -> bool {
+        self.restricted(principal).is_none_or(|permit| {
+            !permit.rights().patterns().is_some_and(Patterns::has_write_only_keys)
+                && calls.iter().all(|call| check_restrictions(permit.rights(), call).is_ok())
+        })
+    }
+
+    /// The rights of `principal`, if it has ACL rules.
+    fn restricted(&self, principal: &Principal) -> Option<Permit> {
+        if *principal == Principal::Anonymous {
+            return None;
         }
         self.node.known_accounts(|accounts, now| {
             let rights = accounts.rights(principal, now);
-            Ok(keys.try_for_each(|key| rights.on_key(access, key))?)
+            rights.restrictions().map(|_| rights.permit())
         })
+    }
+
+    /// Checks the right of a blocked client to its keys, by the accounts that this node has.
+    pub(crate) fn may_wait(&self, principal: &Principal, call: &Call<'_>) -> Result<(), Error> {
+        if *principal == Principal::Anonymous && !self.node.has_users() {
+            return Ok(());
+        }
+        Ok(self.node.known_accounts(|accounts, now| check_keys(accounts.rights(principal, now), call))?)
+    }
+
+    /// Whether `principal` may read every key, and so the commands of other clients.
+    pub(crate) fn reads_all_keys(&self, principal: &Principal) -> bool {
+        self.node
+            .known_accounts(|accounts, now| accounts.rights(principal, now).on_all_keys(Access::Read).is_ok())
     }
 
     /// Whether `principal` may write a key, or for `None` has a role that writes. This only selects the controls of
@@ -212,12 +231,10 @@ impl Authorizer {
         self.knows(principal)
     }
 
-    /// Checks the right to subscribe. Patterns and notifications need none, because each message is checked.
+    /// Checks the right to subscribe. Each message is checked too.
     pub(crate) fn may_subscribe(&self, principal: &Principal, scope: Scope, name: &[u8]) -> bool {
-        scope == Scope::Pattern
-            || Notifications::is_channel(name)
-            || self.node.known_accounts(|accounts, now| {
-                accounts.rights(principal, now).on_key(Access::Read, name).is_ok()
-            })
+        self.node.known_accounts(|accounts, now| {
+            accounts.rights(principal, now).on_subscription(scope, name).is_ok()
+        })
     }
 }

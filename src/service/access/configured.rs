@@ -14,9 +14,18 @@ use crate::model::{PasswordHash, Permissions, User, UserName};
 /// The users of the `user` directives or of the `aclfile`.
 pub(crate) type DeclaredUsers = BTreeMap<UserName, DeclaredUser>;
 
+/// The permissions that one set of ACL rules can have.
+#[derive(Clone)]
+pub(in crate::service) struct Forms {
+    /// Follows the rules as Redis does. It may need feature level 10.
+    pub(in crate::service) exact: Permissions,
+    /// Has only a role and grants, and may allow less. The error names a rule that grants cannot express.
+    pub(in crate::service) granted: Result<Permissions, String>,
+}
+
 #[derive(Clone)]
 pub(crate) struct DeclaredUser {
-    pub(in crate::service) permissions: Permissions,
+    pub(in crate::service) forms: Forms,
     /// The SHA-256 of each password.
     pub(in crate::service) digests: Hidden<Vec<String>>,
     pub(in crate::service) is_nopass: bool,
@@ -41,7 +50,7 @@ pub(in crate::service) struct State {
 impl DeclaredUser {
     /// Whether a client needs no password to be this user.
     pub(crate) fn is_open(&self) -> bool {
-        self.is_nopass && !self.permissions.is_off()
+        self.is_nopass && !self.forms.exact.is_off()
     }
 }
 

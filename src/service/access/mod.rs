@@ -7,4 +7,5 @@ mod configured;
 pub(crate) use audit::AuditTrail;
 pub(crate) use authorizer::Authorizer;
 pub(super) use configured::ConfiguredUsers;
+pub(super) use configured::Forms;
 pub(crate) use configured::{DeclaredUser, DeclaredUsers};

@@ -6,11 +6,13 @@ use std::sync::Arc;
 use super::acl_passwords::{NO_SUCH_PASSWORD, PasswordRules};
 use super::acl_rules::AclUser;
 use super::login::{Accounts, LAST_ADMIN, new_password, user_name};
-use crate::commands::{Call, Refusal, refusal};
+use crate::commands::{Call, Flags, Refusal, all, check_admin, names_singly, refusal};
 use crate::model::{
-    AccountChange, PasswordHash, Permissions, Principal, Role, ShardId, User, UserId, UserName,
+    AccountChange, AllKeys, Level, PasswordHash, Permissions, Principal, Role, ShardId, User, UserId,
+    UserName,
 };
 use crate::raft::{Consistency, Rights};
+use crate::service::access::Forms;
 use crate::service::context::Requester;
 use crate::service::error::Error;
 
@@ -47,7 +49,8 @@ impl Accounts {
         let mut caller = caller.clone();
         // In Redis, the default user stays beside a new one.
         if admins == 0 && self.access.configured.get().is_some() && name.as_str() != "default" {
-            read_rules(None, rules)?;
+            self.permissions_after(edit, None).await?;
+            read_passwords(rules)?;
             self.store_default_user().await?;
             if caller.principal == Principal::Anonymous {
                 caller.principal = self.access.nobody();
@@ -108,6 +111,15 @@ impl Accounts {
         Ok(count)
     }
 
+    /// All users, in the order of their names.
+    pub(crate) async fn acl_users(&self, caller: &Requester) -> Result<Vec<Arc<User>>, Error> {
+        let users = self.look_at_accounts(|accounts, now| {
+            check_admin(accounts.rights(&caller.principal, now), caller.command)?;
+            Ok(accounts.users_after(None).cloned().collect())
+        });
+        users.await
+    }
+
     /// The reason for which the user `name` could not run a command.
     pub(crate) async fn dry_run<'a>(
         &self,
@@ -127,7 +139,7 @@ impl Accounts {
         name: &UserName,
     ) -> Result<(Option<Arc<User>>, u64), Error> {
         let found = self.look_at_accounts(|accounts, now| {
-            accounts.rights(&caller.principal, now).as_role(Role::Admin)?;
+            check_admin(accounts.rights(&caller.principal, now), caller.command)?;
             Ok((accounts.find_user(name).cloned(), accounts.admins()))
         });
         found.await
@@ -144,7 +156,8 @@ impl Accounts {
         // Without users, every client is the default user of Redis.
         let is_implicit = admins == 0 && name.as_str() == "default";
         let before = known.map(|user| user.permissions.clone()).or(is_implicit.then_some(Permissions::ALL));
-        let (permissions, mut passwords) = read_rules(before, rules)?;
+        let permissions = self.permissions_after(edit, before).await?;
+        let mut passwords = read_passwords(rules)?;
         if is_implicit && permissions == Permissions::ALL && passwords.is_open() {
             return Ok(None);
         }
@@ -184,6 +197,65 @@ impl Accounts {
             }
             _ => None,
         })
+    }
+
+    /// The permissions of a user after an edit.
+    async fn permissions_after(
+        &self,
+        edit: Edit<'_>,
+        before: Option<Permissions>,
+    ) -> Result<Permissions, Error> {
+        let stored = before.as_ref().map(AclUser::stored).unwrap_or_default();
+        let edited = read_rules(stored.clone(), edit.rules);
+        if edit.is_declared {
+            let forms = edited?.forms().map_err(Error::InvalidArgument)?;
+            let level = self.level_for_declared([&forms]).await?;
+            let permissions = forms.declared(before.as_ref(), level).map_err(Error::InvalidArgument)?;
+            forms.warn_if_narrowed(edit.name.as_str(), &permissions);
+            return Ok(permissions);
+        }
+        // Grants allow less than the same rules would as patterns. They stay until a rule asks for what they lack.
+        let narrowed = before.as_ref().filter(|before| is_narrowed(before));
+        if let (Some(before), Ok(edited)) = (&before, &edited)
+            && (narrowed.is_none() || !edit.rules.iter().any(|rule| asks_for_patterns(rule)))
+        {
+            if *edited == stored {
+                return Ok(before.clone());
+            }
+            if let (Some(_), Ok(granted)) = (narrowed, edited.granted()) {
+                return Ok(granted);
+            }
+        }
+        let level = self.shards.common_level(self.config.deadline()).await?;
+        let edited = match narrowed {
+            Some(before) if level >= Level::ACCESS => read_rules(AclUser::from(before), edit.rules)?,
+            _ => edited?,
+        };
+        let forms = edited.forms().map_err(Error::InvalidArgument)?;
+        let permissions = forms.at(level).map_err(Error::InvalidArgument)?;
+        forms.warn_if_narrowed(edit.name.as_str(), &permissions);
+        Ok(permissions)
+    }
+
+    /// The feature level for the users of the configuration. A server without peers first raises itself if one needs that.
+    pub(super) async fn level_for_declared(
+        &self,
+        users: impl IntoIterator<Item = &Forms>,
+    ) -> Result<Level, Error> {
+        let deadline = self.config.deadline();
+        let has_peers = self.node.peer_addresses().len() > 1 || self.node.is_sharded();
+        if !has_peers
+            && self.node.level() < Level::ACCESS
+            && users.into_iter().any(|forms| forms.granted.is_err())
+        {
+            self.node.raise_level(Level::ACCESS, deadline).await?;
+            self.node.barrier(Consistency::Linearizable, deadline).await?;
+            tracing::warn!(
+                level = %Level::ACCESS,
+                "the feature level was raised for an ACL rule of the configuration: version 0.6 can no longer open this data"
+            );
+        }
+        self.shards.common_level(deadline).await
     }
 
     /// The hash to store in place of `stored`. `None` if the password stays, so that its logins stay too.
@@ -235,22 +307,36 @@ impl Accounts {
     }
 }
 
-fn read_rules<'a>(
-    before: Option<Permissions>,
-    rules: &[&'a [u8]],
-) -> Result<(Permissions, PasswordRules<'a>), Error> {
-    let mut user = before.as_ref().map(AclUser::from).unwrap_or_default();
+/// Applies the rules that are not about passwords.
+fn read_rules(mut user: AclUser, rules: &[&[u8]]) -> Result<AclUser, Error> {
     let mut passwords = PasswordRules::default();
     for &rule in rules {
         if !passwords.apply(rule).map_err(|reason| rejected(rule, reason))? {
             user.apply(rule).map_err(|reason| rejected(rule, reason))?;
         }
     }
-    let permissions = match before.filter(|before| AclUser::from(before) == user) {
-        Some(unchanged) => unchanged,
-        None => user.permissions().map_err(Error::InvalidArgument)?,
-    };
-    Ok((permissions, passwords))
+    Ok(user)
+}
+
+fn read_passwords<'a>(rules: &[&'a [u8]]) -> Result<PasswordRules<'a>, Error> {
+    let mut passwords = PasswordRules::default();
+    for &rule in rules {
+        passwords.apply(rule).map_err(|reason| rejected(rule, reason))?;
+    }
+    Ok(passwords)
+}
+
+/// Whether grants limit the channels and the commands for admins of a user.
+fn is_narrowed(permissions: &Permissions) -> bool {
+    permissions.patterns().is_none() && AclUser::stored(permissions).all_keys() != AllKeys::Write
+}
+
+/// Whether a rule sets channels, or names a command for admins.
+fn asks_for_patterns(rule: &[u8]) -> bool {
+    let rule = String::from_utf8_lossy(rule).to_ascii_lowercase();
+    rule.starts_with('&')
+        || ["reset", "resetchannels", "allchannels"].contains(&rule.as_str())
+        || all().iter().any(|spec| spec.flags.has(Flags::ADMIN) && names_singly(&rule, spec))
 }
 
 /// The changes that give a user these permissions, and perhaps a new password.
@@ -261,7 +347,7 @@ fn steps(
     permissions: Permissions,
     password: Option<PasswordHash>,
 ) -> Vec<Step> {
-    let suffix = if permissions.restrictions().is_some() { " with ACL rules" } else { "" };
+    let suffix = if permissions.has_acl_rules() { " with ACL rules" } else { "" };
     let about = format!("{name}, {}{suffix}", permissions.role());
     let Some(known) = known else {
         return vec![(

@@ -10,7 +10,7 @@ use super::acl_rules::AclUser;
 use super::login::Accounts;
 use crate::auth::{Hidden, Password};
 use crate::commands::{is_absent, is_rule_name};
-use crate::model::{AccountChange, PasswordHash, Permissions, Principal, User, UserName};
+use crate::model::{AccountChange, Level, PasswordHash, Permissions, Principal, User, UserName};
 use crate::raft;
 use crate::service::access::{DeclaredUser, DeclaredUsers};
 use crate::service::error::Error;
@@ -28,18 +28,17 @@ struct Wanted {
 impl DeclaredUser {
     /// The error names a rule by its position, because a mistyped one may be a password.
     pub(crate) fn parse(rules: &[String]) -> Result<DeclaredUser, String> {
-        let mut user =
-            DeclaredUser { permissions: Permissions::ALL, digests: Hidden::default(), is_nopass: false };
         let mut rights = AclUser::default();
+        let mut user = DeclaredUser { forms: rights.forms()?, digests: Hidden::default(), is_nopass: false };
         for (rule, number) in rules.iter().zip(1..) {
             user.apply(rule, &mut rights).map_err(|reason| format!("rule {number}: {reason}"))?;
         }
-        Ok(DeclaredUser { permissions: rights.permissions()?, ..user })
+        Ok(DeclaredUser { forms: rights.forms()?, ..user })
     }
 
     /// Whether these are the rules that the user `default` has without a directive.
     pub(crate) fn is_unrestricted(&self) -> bool {
-        self.is_nopass && self.permissions == Permissions::ALL
+        self.is_nopass && self.forms.exact == Permissions::ALL
     }
 
     fn apply(&mut self, rule: &str, rights: &mut AclUser) -> Result<(), &'static str> {
@@ -74,7 +73,8 @@ impl Accounts {
     /// Stores these users in place of those that were declared before. Writes only differences.
     pub(crate) async fn store_declared_users(&self, declared: DeclaredUsers) -> Result<(), Error> {
         let Some(configured) = self.access.configured.get() else { return Ok(()) };
-        let changes = self.differences(&declared).await?;
+        let level = self.level_for_declared(declared.values().map(|user| &user.forms)).await?;
+        let changes = self.differences(&declared, level).await?;
         if !changes.is_empty() {
             self.shards.check_floor(self.config.deadline()).await?;
             self.change_accounts(&Principal::Node.into(), changes).await?;
@@ -101,8 +101,11 @@ impl Accounts {
     pub(crate) async fn differs_from_declared_users(&self) -> Result<bool, Error> {
         let declared = self.access.configured.get().map(|configured| configured.read().declared.clone());
         let Some(declared) = declared.filter(|declared| !declared.is_empty()) else { return Ok(false) };
+        let level = self.shards.common_level(self.config.deadline()).await?;
         self.look_at_accounts(|accounts, _| {
-            Ok(Wanted::of(&declared).into_iter().any(|wanted| !wanted.changes(accounts).is_empty()))
+            Ok(Wanted::of(accounts, &declared, level)?
+                .into_iter()
+                .any(|wanted| !wanted.changes(accounts).is_empty()))
         })
         .await
     }
@@ -130,9 +133,13 @@ impl Accounts {
         change
     }
 
-    async fn differences(&self, declared: &DeclaredUsers) -> Result<Vec<AccountChange>, Error> {
+    async fn differences(&self, declared: &DeclaredUsers, level: Level) -> Result<Vec<AccountChange>, Error> {
         self.look_at_accounts(|accounts, _| {
-            let wanted = wanted_users(accounts, declared);
+            let wanted = wanted_users(accounts, declared, level)?;
+            for one in &wanted {
+                let Some(user) = declared.get(&one.name) else { continue };
+                user.forms.warn_if_narrowed(one.name.as_str(), &one.permissions);
+            }
             let is_gone =
                 |user: &&Arc<User>| user.is_declared() && wanted.iter().all(|one| one.name != user.name);
             let removals =
@@ -144,8 +151,12 @@ impl Accounts {
 }
 
 /// The declared users, and those that they imply. Admins come first, so that there is one after each change.
-fn wanted_users(accounts: &raft::Accounts, declared: &DeclaredUsers) -> Vec<Wanted> {
-    let mut wanted = Wanted::of(declared);
+fn wanted_users(
+    accounts: &raft::Accounts,
+    declared: &DeclaredUsers,
+    level: Level,
+) -> Result<Vec<Wanted>, Error> {
+    let mut wanted = Wanted::of(accounts, declared, level)?;
     let default = Wanted::admin("default", PasswordHash::configured());
     // Stored users without `default` have closed the server, and it stays closed.
     let is_implied = match accounts.find_user(&default.name) {
@@ -164,15 +175,16 @@ fn wanted_users(accounts: &raft::Accounts, declared: &DeclaredUsers) -> Vec<Want
         wanted.push(Wanted::admin(SPARE_ADMIN, PasswordHash::declared()));
     }
     wanted.sort_by_key(|one| one.permissions != Permissions::ALL);
-    wanted
+    Ok(wanted)
 }
 
 impl Wanted {
-    fn of(declared: &DeclaredUsers) -> Vec<Wanted> {
-        let wanted = |(name, user): (&UserName, &DeclaredUser)| Wanted {
-            name: name.clone(),
-            permissions: user.permissions.clone(),
-            password: PasswordHash::declared(),
+    fn of(accounts: &raft::Accounts, declared: &DeclaredUsers, level: Level) -> Result<Vec<Wanted>, Error> {
+        let wanted = |(name, user): (&UserName, &DeclaredUser)| {
+            let stored = accounts.find_user(name).map(|stored| &stored.permissions);
+            let rejected = |reason| Error::InvalidArgument(format!("user {name}: {reason}"));
+            let permissions = user.forms.declared(stored, level).map_err(rejected)?;
+            Ok(Wanted { name: name.clone(), permissions, password: PasswordHash::declared() })
         };
         declared.iter().map(wanted).collect()
     }

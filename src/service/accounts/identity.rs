@@ -90,7 +90,7 @@ impl Accounts {
         let identity = self.check_secret(presented, address).await?;
         let is_unrestricted = self.node.known_accounts(|accounts, _| {
             let user = accounts.credential(presented.credential).and_then(|held| accounts.user(held.user));
-            user.is_none_or(|user| user.permissions.restrictions().is_none())
+            user.is_none_or(|user| !user.permissions.has_acl_rules())
         });
         if is_unrestricted { Ok(identity) } else { Err(Error::Unauthenticated) }
     }

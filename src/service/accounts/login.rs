@@ -99,7 +99,7 @@ impl Accounts {
     ) -> Result<(SessionChange, Me), Error> {
         let password = Password::shown(shown.password).map_err(|_| Error::WrongPassword)?;
         let user = self.check_password(origin, &shown.name, password, Consistency::Linearizable).await?;
-        if user.permissions.restrictions().is_some() {
+        if user.permissions.has_acl_rules() {
             return Err(Error::Conflict(
                 "this user has ACL rules, so only Redis clients can log in as it".into(),
             ));

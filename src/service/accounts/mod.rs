@@ -16,6 +16,7 @@
 
 mod acl;
 mod acl_passwords;
+mod acl_permissions;
 mod acl_rules;
 mod admin_password;
 mod credentials;

@@ -105,7 +105,7 @@ impl Accounts {
         let user = known.id;
         if change.role.is_some() || change.grants.is_some() {
             let replaces_all = change.role.is_some_and(|role| role == Role::Admin || change.grants.is_some());
-            if known.permissions.restrictions().is_some() && !replaces_all {
+            if known.permissions.has_acl_rules() && !replaces_all {
                 let what = "this user has ACL rules: use ACL SETUSER, or set both the role and the keys to remove them";
                 return Err(Error::Conflict(what.into()));
             }

@@ -101,8 +101,8 @@ impl Executor {
             return Ok(None);
         }
         let Some((plan, shapes)) = self.plan(calls, job.terms) else { return Ok(None) };
-        // The store does not learn the commands of a plan, so an evaluation has to reject them.
-        if self.access.check_restrictions(&job.terms.principal, calls).is_err() {
+        // The store does not learn the commands of a plan, so an evaluation has to judge them.
+        if !self.access.allows_plan(&job.terms.principal, calls) {
             return Ok(None);
         }
         let counts = if is_counted { Counts::default() } else { writes_of(&plan) };

@@ -46,12 +46,6 @@ impl Kv {
         self.access.admits(principal)
     }
 
-    /// Whether `principal` is an admin, as far as this node knows. For operations of this node alone. A former admin can go on for
-    /// `auth.max_stale_ms` at most.
-    pub(crate) fn trusts(&self, principal: &Principal) -> Result<(), Error> {
-        self.access.trusts(principal)
-    }
-
     /// The name of the user behind `principal`, if this node knows it.
     pub(crate) fn name_of(&self, principal: &Principal) -> Option<String> {
         self.access.name_of(principal)

@@ -1,5 +1,6 @@
 //! The hub of a node: follows the event feed and reports to the leader, for as long as it has clients.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -12,9 +13,9 @@ use super::routes::{Client, PubSubStats, Routes};
 use super::streams::Streams;
 use crate::boxed::boxed;
 use crate::commands::{REPORT_INTERVAL, Report};
-use crate::model::{Channels, Role, Scope};
+use crate::model::{Role, Scope};
 use crate::raft::message::Subscribers;
-use crate::raft::{AccountTotals, Node, Permit};
+use crate::raft::{AccountTotals, Node};
 use crate::service::client_options::OutputLimits;
 use crate::service::shards::Shards;
 use crate::service::watchers::Registration;
@@ -243,11 +244,16 @@ impl State {
         }
         node.known_accounts(|accounts, now| {
             if self.accounts.replace(accounts.totals()) != Some(accounts.totals()) {
-                self.routes.retain(|client| {
-                    let had = channels(&client.permit);
-                    client.permit = accounts.rights(&client.principal, now).permit();
-                    client.permit.rights().as_role(Role::Reader).is_ok() && channels(&client.permit) >= had
-                });
+                let mut restricted = BTreeSet::new();
+                for (id, client) in &mut self.routes.clients {
+                    let rights = accounts.rights(&client.principal, now);
+                    if rights.restrictions().is_some() && rights.user() != client.permit.rights().user() {
+                        restricted.insert(*id);
+                    }
+                    client.permit = rights.permit();
+                }
+                self.routes.retain(|client| client.permit.rights().as_role(Role::Reader).is_ok());
+                self.routes.check_subscriptions(&restricted);
                 self.routes.check_monitors();
             }
         });
@@ -257,8 +263,4 @@ impl State {
         self.routes.tracked.clear_keys();
         self.next_index = None;
     }
-}
-
-fn channels(permit: &Permit) -> Channels {
-    permit.rights().restrictions().map_or(Channels::All, |restrictions| restrictions.channels)
 }

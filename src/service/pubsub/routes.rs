@@ -9,8 +9,8 @@ use bytes::Bytes;
 use super::changes::{Changes, Mark};
 use super::mailbox::{Mailbox, Push, PushKind};
 use super::tracking::Tracked;
-use crate::commands::{Output, Protocol, glob, may_monitor};
-use crate::model::{Access, Message, Principal, Scope};
+use crate::commands::{Output, Protocol, may_monitor};
+use crate::model::{Access, Message, Principal, Scope, glob};
 use crate::raft::{Events, Permit};
 use crate::service::client_options::OutputLimits;
 
@@ -157,6 +157,21 @@ impl Routes {
         self.clients.extract_if(|_, client| !is_kept(client)).for_each(|(_, client)| client.mailbox.close());
     }
 
+    /// Closes those of these clients that have a subscription which their rights no longer allow.
+    pub(super) fn check_subscriptions(&mut self, ids: &BTreeSet<u64>) {
+        for scope in Scope::ALL.into_iter().filter(|_| !ids.is_empty()) {
+            for (name, subscribers) in &self.subscriptions[scope as usize] {
+                for id in subscribers.keys().filter(|id| ids.contains(id)) {
+                    let is_denied =
+                        |client: &Client| client.permit.rights().on_subscription(scope, name).is_err();
+                    if self.clients.get(id).is_some_and(is_denied) {
+                        self.clients.remove(id).into_iter().for_each(|client| client.mailbox.close());
+                    }
+                }
+            }
+        }
+    }
+
     /// Closes the clients in MONITOR that have lost the right to it.
     pub(super) fn check_monitors(&mut self) {
         for id in &self.monitors {
@@ -195,7 +210,7 @@ impl Routes {
             self.change(events.key(header), events.origin(number));
         }
         for (message, key) in events.messages() {
-            self.publish(index, message, key.as_ref().unwrap_or(&message.channel), false);
+            self.publish(index, message, key.as_deref(), false);
         }
     }
 
@@ -265,8 +280,8 @@ impl Routes {
         self.send((PushKind::Flush, Bytes::new()), &ids, |client| client.tracking.is_some());
     }
 
-    /// A receiver needs the right to read `subject`. `is_foreign_key` marks a notification of another shard.
-    pub(super) fn publish(&mut self, index: u64, message: &Message, subject: &[u8], is_foreign_key: bool) {
+    /// A keyspace notification has a `key`. `is_foreign` marks a message of another shard.
+    pub(super) fn publish(&mut self, index: u64, message: &Message, key: Option<&[u8]>, is_foreign: bool) {
         let Message { is_sharded, channel, payload } = message;
         let due = |subscribers: &Subscribers| -> Vec<u64> {
             subscribers.iter().filter(|(_, from)| **from <= index).map(|(id, _)| *id).collect()
@@ -285,8 +300,11 @@ impl Routes {
                 Some(pattern) => encode(&[b"pmessage", pattern, channel, payload]),
                 None => encode(&[kind.as_bytes(), channel, payload]),
             };
-            self.send(content, &ids, |client| {
-                client.may_read(subject) && !(is_foreign_key && client.is_own_shard_only)
+            self.send(content, &ids, |client| match key {
+                Some(key) => {
+                    client.may_be_notified(channel, key) && !(is_foreign && client.is_own_shard_only)
+                }
+                None => client.permit.rights().on_channel(Access::Read, channel).is_ok(),
             });
         }
     }
@@ -325,6 +343,11 @@ impl Routes {
 }
 
 impl Client {
+    /// Grants cover a notification by its key alone. A user with patterns also needs its channel.
+    fn may_be_notified(&self, channel: &[u8], key: &[u8]) -> bool {
+        self.may_read(key) && self.permit.rights().on_subscription(Scope::Channel, channel).is_ok()
+    }
+
     fn may_read(&self, name: &[u8]) -> bool {
         self.permit.rights().on_key(Access::Read, name).is_ok()
     }

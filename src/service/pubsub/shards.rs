@@ -275,13 +275,11 @@ impl Hub {
                 self.lines.wake(key);
             }
             for FollowedMessage { is_sharded, channel, payload, key } in entry.messages {
-                let is_notification = key.is_some();
-                let subject = key.unwrap_or_else(|| channel.clone());
                 state.routes.publish(
                     u64::MAX,
                     &Message { is_sharded, channel, payload },
-                    &subject,
-                    is_notification,
+                    key.as_deref(),
+                    true,
                 );
             }
         }

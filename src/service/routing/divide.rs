@@ -11,7 +11,9 @@ use super::fan_out::joined;
 use super::retry::{Attempt, Routed};
 use super::route::Route;
 use crate::boxed::join_all;
-use crate::commands::{Call, Failure, Output, Plan, Replies, Requests, Spread, Status, Token, Tokens};
+use crate::commands::{
+    Call, Failure, Output, Plan, Replies, Requests, Spread, Status, Token, Tokens, check_keys,
+};
 use crate::model::Shard;
 use crate::service::error::{Applied, Error};
 use crate::service::execute::{Job, check, read_limit};
@@ -53,7 +55,7 @@ impl Route<'_> {
             // A shard would reject only its own part.
             self.router.node.known_accounts(|accounts, now| {
                 let rights = accounts.rights(&job.terms.principal, now);
-                calls.iter().flat_map(Call::accesses).try_for_each(|(access, key)| rights.on_key(access, key))
+                calls.iter().try_for_each(|call| check_keys(rights, call))
             })?;
         }
         let plan = Plan::new(self.router.node.max_value_bytes());

@@ -82,7 +82,7 @@ impl Subscriptions {
     pub(crate) fn local_channels(&self, principal: &Principal, scope: Scope) -> Vec<Bytes> {
         let permit = self.node.known_accounts(|accounts, now| accounts.rights(principal, now).permit());
         let mut names = self.hub.names(scope);
-        names.retain(|name| permit.rights().on_key(Access::Read, name).is_ok());
+        names.retain(|name| permit.rights().on_channel(Access::Read, name).is_ok());
         names
     }
 
@@ -94,7 +94,7 @@ impl Subscriptions {
         name: &[u8],
     ) -> Result<usize, Error> {
         self.node
-            .known_accounts(|accounts, now| accounts.rights(principal, now).on_key(Access::Read, name))?;
+            .known_accounts(|accounts, now| accounts.rights(principal, now).on_channel(Access::Read, name))?;
         Ok(self.hub.count(scope, name))
     }
 

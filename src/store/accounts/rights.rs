@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use super::ledger::Accounts;
 use crate::model::{
-    Access, AccountChange, Check, Command, Credential, CredentialId, Denial, PasswordHash, Permissions,
-    Principal, Query, Restrictions, Role, Timestamp, Transaction, User, UserId,
+    Access, AccountChange, Check, Command, Credential, CredentialId, Denial, Modes, PasswordHash, Patterns,
+    Permissions, Principal, Query, Restrictions, Role, Scope, Timestamp, Transaction, User, UserId,
 };
 
 /// A principal's rights.
@@ -56,21 +56,49 @@ impl<'a> Rights<'a> {
 
     /// The user's ACL rules. They concern Redis commands, so `commands` checks them.
     pub(crate) fn restrictions(&self) -> Option<&'a Restrictions> {
-        self.user()?.permissions.restrictions()
+        let permissions = &self.user()?.permissions;
+        permissions.restrictions().filter(|_| permissions.has_acl_rules())
+    }
+
+    /// The user's key and channel patterns, if it has them in place of grants.
+    pub(crate) fn patterns(&self) -> Option<&'a Patterns> {
+        self.user()?.permissions.patterns()
+    }
+
+    /// The command rules from which a user who is no admin may have commands for admins. A token that is narrower than its
+    /// user has none.
+    pub(crate) fn admin_command_rules(&self) -> Option<&'a str> {
+        let Rights::Of(user, held) = *self else { return None };
+        let own = &user.permissions;
+        let is_whole = held
+            .is_none_or(|held| held.permissions.role() >= own.role() && held.permissions.grants().is_empty());
+        let restrictions = own.restrictions().filter(|_| is_whole && own.patterns().is_some())?;
+        Some(&restrictions.commands)
     }
 
     /// Checks `access` to a key.
     pub(crate) fn on_key(&self, access: Access, key: &[u8]) -> Result<(), Denial> {
-        self.judge(|user, held| {
-            user.permissions.allow(access, key) && held.is_none_or(|held| held.permissions.allow(access, key))
-        })
+        self.judge_both(|permissions| permissions.allow(access, key))
+    }
+
+    /// Checks some uses of a key.
+    pub(crate) fn on_key_modes(&self, needed: Modes, key: &[u8]) -> Result<(), Denial> {
+        self.judge_both(|permissions| permissions.allow_modes(needed, key))
     }
 
     /// Checks `access` to every key.
     pub(crate) fn on_all_keys(&self, access: Access) -> Result<(), Denial> {
-        self.judge(|user, held| {
-            user.permissions.allow_all(access) && held.is_none_or(|held| held.permissions.allow_all(access))
-        })
+        self.judge_both(|permissions| permissions.allow_all(access))
+    }
+
+    /// Checks the right to publish on a channel, or for [`Access::Read`] to see it and its messages.
+    pub(crate) fn on_channel(&self, access: Access, channel: &[u8]) -> Result<(), Denial> {
+        self.judge_both(|permissions| permissions.allow_channel(access, channel))
+    }
+
+    /// Checks the right to subscribe to a channel or a pattern.
+    pub(crate) fn on_subscription(&self, scope: Scope, name: &[u8]) -> Result<(), Denial> {
+        self.judge_both(|permissions| permissions.allow_subscription(scope, name))
     }
 
     /// Checks a query. A scan leaves out keys without read access.
@@ -84,9 +112,7 @@ impl<'a> Rights<'a> {
 
     /// Checks the role.
     pub(crate) fn as_role(&self, role: Role) -> Result<(), Denial> {
-        self.judge(|user, held| {
-            user.permissions.role() >= role && held.is_none_or(|held| held.permissions.role() >= role)
-        })
+        self.judge_both(|permissions| permissions.role() >= role)
     }
 
     /// Checks the right to change a user's account. With a token only admins have it: a stolen token must not make
@@ -95,6 +121,11 @@ impl<'a> Rights<'a> {
         self.as_role(Role::Admin).or_else(|_| {
             self.judge(|user, held| user.id == account && held.is_none_or(|held| held.kind.is_session()))
         })
+    }
+
+    /// Both the user and its session or token must allow it.
+    fn judge_both(&self, allow: impl Fn(&Permissions) -> bool) -> Result<(), Denial> {
+        self.judge(|user, held| allow(&user.permissions) && held.is_none_or(|held| allow(&held.permissions)))
     }
 
     fn judge(&self, may: impl FnOnce(&User, Option<&Credential>) -> bool) -> Result<(), Denial> {

@@ -7,7 +7,7 @@ use crate::model::codec::{decode, decode_shard_state, encode, encode_shard_state
 use crate::model::{
     AccountChange, AccountsCopy, Address, AllKeys, Answer, Channels, Command, Condition, Denial, Elements,
     Eviction, Expiry, KeyScope, Level, LogEntry, Move, Permissions, Phase, Placement, Policy, Principal,
-    Query, RegistryChange, Restrictions, Role, Rules, SettingsChange, Shard, Transaction, Ttl, UserId,
+    Query, Reach, RegistryChange, Restrictions, Role, Rules, SettingsChange, Shard, Transaction, Ttl, UserId,
     encode_deadlines,
 };
 use crate::store::{KeyScan, Loader, Walk};
@@ -367,13 +367,8 @@ fn changes_of_level_5_are_encoded_as_their_golden_file_says() {
     ];
     operations.extend(Policy::ALL.map(|policy| Operation::Registry(RegistryChange::Eviction(policy))));
     let mut commands: Vec<Command> = operations.into_iter().map(Command::from).collect();
-    let restrictions = Restrictions {
-        is_off: true,
-        all_keys: AllKeys::Write,
-        channels: Channels::None,
-        commands: "+get".into(),
-        exact: 0,
-    };
+    let reach = Reach::Grants { all_keys: AllKeys::Write, channels: Channels::None, exact: 0 };
+    let restrictions = Restrictions { is_off: true, commands: "+get".into(), reach };
     let permissions = Permissions::new(Role::Editor, Vec::new()).unwrap().restricted(restrictions);
     commands.push(Command::Account(AccountChange::Permit { user: UserId(1), permissions }));
     let mut text = String::new();

@@ -170,7 +170,6 @@ impl View<'_> {
     /// Opens a key for a write that reads nothing but its length and single names. Returns that length.
     fn open_to_add(&mut self, key: &Key, kind: Kind) -> Result<usize, Fault> {
         self.open_as_is(Access::Write, key)?;
-        self.authorize(Access::Read, key.as_bytes())?;
         self.note_use(key);
         self.length(key, kind)
     }

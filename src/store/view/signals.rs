@@ -55,9 +55,8 @@ impl View<'_> {
         ));
     }
 
-    /// Grants cover a channel as they cover the key of that name.
     pub(crate) fn publish(&mut self, message: Message) -> Result<(), Fault> {
-        self.authorize(Access::Write, &message.channel)?;
+        self.authorize_channel(Access::Write, &message.channel)?;
         self.locate_channel(&message.channel)?;
         self.mutate(Mutation::Signal(Signal::Publish(message)));
         Ok(())

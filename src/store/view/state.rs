@@ -11,8 +11,8 @@ use super::reads::Reads;
 use super::space::Space;
 use crate::model::limits::MAX_READ_BYTES;
 use crate::model::{
-    Access, Check, ClockOffset, Database, Denial, HashSlot, Key, KeyScope, Kind, LogRoom, Mutation, PopId,
-    ShardState, StoreLimits, Timestamp, Touch,
+    Access, Check, ClockOffset, Database, Denial, HashSlot, Key, KeyScope, Kind, LogRoom, Modes, Mutation,
+    PopId, ShardState, StoreLimits, Timestamp, Touch,
 };
 use crate::store::accounts::Permit;
 use crate::store::collection::Collection;
@@ -325,9 +325,20 @@ impl<'a> View<'a> {
         self.spent_bytes
     }
 
-    /// Checks the right to access a key.
+    /// Checks the right to open a key. A command also reads a key that its user may only write, so the caller of a command
+    /// must have checked that the command reveals no such key.
     pub(crate) fn authorize(&mut self, access: Access, key: &[u8]) -> Result<(), Fault> {
-        self.permit.rights().on_key(access, key).map_err(|denial| self.fail(Fault::Denied(denial)))
+        let needed = Modes { read: false, write: access == Access::Write };
+        self.permit.rights().on_key_modes(needed, key).map_err(|denial| self.deny(denial))
+    }
+
+    /// Checks the right to publish on a channel, or to see it.
+    pub(crate) fn authorize_channel(&mut self, access: Access, channel: &[u8]) -> Result<(), Fault> {
+        self.permit.rights().on_channel(access, channel).map_err(|denial| self.deny(denial))
+    }
+
+    pub(crate) fn deny(&mut self, denial: Denial) -> Fault {
+        self.fail(Fault::Denied(denial))
     }
 
     pub(super) fn fail(&mut self, fault: Fault) -> Fault {

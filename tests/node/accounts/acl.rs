@@ -28,7 +28,7 @@ pub(super) fn user(address: SocketAddr, name: &str) -> Link {
     link
 }
 
-fn listed(admin: &mut Link) -> Vec<String> {
+pub(super) fn listed(admin: &mut Link) -> Vec<String> {
     admin.begin(&["ACL LIST"]);
     admin.tree().items().iter().map(|line| line.text()).collect()
 }
@@ -47,7 +47,7 @@ fn rules_hold_on_every_path() {
         ]);
         let mut app = user(address, "app");
         app.check(&[("SET app:1 a", "OK"), ("HSET app:h f v", "1"), ("PUBLISH app:c m", "0")]);
-        app.check(&[("GET other", NO_KEY), ("PUBLISH other m", "-NOPERM")]);
+        app.check(&[("GET other", NO_KEY), ("PUBLISH other m", "0")]);
         for line in ["DEL app:1", "HDEL app:h f", "KEYS *", "INFO", "SORT app:l", "FLUSHALL", "ACL LIST"] {
             app.check(&[(line, "-NOPERM")]);
         }
@@ -104,15 +104,14 @@ fn a_rejected_command_changes_nothing() {
     admin.check(&[("ACL SETUSER app on >app-password ~app:* &* +@all", "OK")]);
     let before = listed(&mut admin);
     assert_eq!(before, ["user app on ~app:* &* +@all -@admin", "user root on ~* &* +@all"]);
-    let rules = "~a*b* ~a?* ~[ab]* %W~a* %X~a* (~a*) +nosuch +@nosuch +select|0 db=1 nopass #abc !abc word";
+    let rules = "%X~a* (~a*) +nosuch +@nosuch +select|0 db=1 nopass #abc !abc word";
     for rule in rules.split(' ').chain([">secret-two", "<secret-wrong"]) {
         let reply = admin.call(&format!("ACL SETUSER app >secret-one ~more:* {rule}"));
         assert!(reply.starts_with(BAD_RULE) && !reply.contains("secret-"), "{rule}: {reply}");
     }
     admin.check(&[
         ("ACL SETUSER app allkeys >short", "-ERR a password must have at least"),
-        ("ACL SETUSER app resetchannels &news:*", "-ERR key prefixes also cover channels"),
-        ("ACL SETUSER app +config|get", "-ERR the 'config|get' command is for admins"),
+        ("ACL SETUSER app &news:*", BAD_RULE),
         ("ACL SETUSER root >secret-one -flushall", "-ERR this is the only admin"),
         ("ACL SETUSER root resetpass", "-ERR this is the only admin"),
         ("ACL DELUSER app root", "-ERR this is the only admin"),
@@ -157,6 +156,7 @@ fn listed_rules_are_accepted_and_stored() {
         "on ~* resetchannels -@all +config|get +client -client|kill",
         "on %R~* ~a:* &* -@all +get",
         "on %R~a:* &* +@all -@admin",
+        "on ~a:*:[bc]? %W~in:* resetchannels &news &x:* -@all +@read +config|get",
     ];
     for (number, rules) in users.iter().enumerate() {
         admin.check(&[(&format!("ACL SETUSER u{number} {rules} >u{number}-password"), "OK")]);
@@ -226,7 +226,7 @@ fn denials_are_predicted_and_logged() {
     for mut node in layouts(&[]) {
         let address = node.redis_address();
         let mut admin = root(address);
-        admin.check(&[("ACL SETUSER app on >app-password ~app:* &* +@all -incr -keys", "OK")]);
+        admin.check(&[("ACL SETUSER app on >app-password ~app:* &app:* +@all -incr -keys", "OK")]);
         let mut app = user(address, "app");
         let denials = [
             ("GET a", "key", "a"),

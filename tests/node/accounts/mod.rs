@@ -18,6 +18,7 @@ mod leaks;
 mod monitor;
 mod origins;
 mod pages;
+mod patterns;
 mod pools;
 mod prefix;
 mod proxies;

@@ -13,6 +13,7 @@ mod dumps;
 mod flags;
 mod histories;
 mod loading;
+mod narrowed;
 mod outdated;
 mod reload;
 mod replies;

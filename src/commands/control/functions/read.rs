@@ -1,9 +1,8 @@
 //! FUNCTION LIST, STATS and DUMP. They read the libraries of the shard that runs them.
 
-use crate::commands::glob;
 use crate::commands::leader::Leader;
 use crate::commands::protocol::{Failure, Output, Request};
-use crate::model::{Declaration, Library, Role};
+use crate::model::{Declaration, Library, Role, glob};
 use crate::rdb::payload;
 use crate::store::{Fault, Libraries, View};
 

@@ -2,10 +2,9 @@
 
 use super::listing::{Pair, score, sort_intset};
 use crate::commands::data::object::is_intset;
-use crate::commands::glob;
 use crate::commands::protocol::{Failure, Output, Request};
-use crate::model::Kind;
 use crate::model::limits::MAX_SCAN_ITEMS;
+use crate::model::{Kind, glob};
 use crate::store::View;
 
 /// This many steps of a pattern count as one byte of work.

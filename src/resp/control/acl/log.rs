@@ -4,7 +4,7 @@ use crate::clock::{Clock, SystemClock};
 use crate::commands::{Call, Failure, Output, Refusal, Request};
 use crate::model::limits::MAX_PATTERN_BYTES;
 use crate::resp::control::connection::ok;
-use crate::resp::session::{DEFAULT_USER, Denied, Session};
+use crate::resp::session::{DEFAULT_USER, Denied, REDACTED, Session};
 use crate::service::{Code, Error, Executed};
 
 const DEFAULT_COUNT: usize = 10;
@@ -21,16 +21,18 @@ pub(crate) fn list(session: &Session, request: &Request<'_>, output: &mut Output
         _ => return Err(Failure::usage(request)),
     };
     let (entries, now) = (denials.latest(count), SystemClock.wall());
+    let shows_names = session.shared.gate.kv()?.access.reads_all_keys(&session.principal());
     output.array(entries.len());
     for entry in entries {
         let Denied { reason, context, object, user } = &entry.denied;
+        let is_hidden = !shows_names && ["key", "channel"].contains(reason);
         output.map(10);
         output.bulk(b"count");
         output.integer(entry.count as i64);
         let texts = [
             ("reason", reason.as_bytes()),
             ("context", context.as_bytes()),
-            ("object", object.as_slice()),
+            ("object", if is_hidden { REDACTED } else { object.as_slice() }),
             ("username", user.as_bytes()),
         ];
         for (name, text) in texts {

@@ -2,13 +2,10 @@
 
 use crate::boxed::boxed;
 use crate::commands::{Call, Failure, Output, Refusal, Request, Requests, find};
-use crate::model::{Permissions, UserName};
+use crate::model::Permissions;
 use crate::resp::control::connection::ok;
 use crate::resp::session::{DEFAULT_USER, Session};
 use crate::service::{AclUser, Error, Kv};
-
-/// Users that one read returns.
-const PAGE: usize = 1_000;
 
 const NOT_SAVED: Failure = Failure::of(
     "ERR a user of the configuration has changed, and the next start undoes that. Kvorum does not write the file: edit it",
@@ -100,20 +97,11 @@ pub(crate) async fn dry_run(
 /// All users with their permissions. If nobody has to log in, that is the default user, who needs no password.
 async fn users(session: &Session) -> Result<Vec<(String, Permissions)>, Failure> {
     let kv: &Kv = session.shared.gate.kv()?;
-    let mut users: Vec<(UserName, Permissions)> = Vec::new();
-    loop {
-        let last = users.last().map(|(name, _)| name.clone());
-        let page = kv.accounts.users(&session.principal(), last.as_ref(), PAGE).await?;
-        let is_last = page.len() < PAGE;
-        users.extend(page.into_iter().map(|user| (user.name, user.permissions)));
-        if is_last {
-            break;
-        }
-    }
+    let users = kv.accounts.acl_users(&session.caller()).await?;
     if users.is_empty() && !kv.door().must_log_in {
         return Ok(vec![(DEFAULT_USER.to_owned(), Permissions::ALL)]);
     }
-    Ok(users.into_iter().map(|(name, permissions)| (name.to_string(), permissions)).collect())
+    Ok(users.iter().map(|user| (user.name.to_string(), user.permissions.clone())).collect())
 }
 
 pub(crate) async fn names(session: &Session, output: &mut Output) -> Result<(), Failure> {

@@ -5,12 +5,12 @@
 
 use std::sync::atomic::Ordering::Relaxed;
 
-use crate::commands::{Call, Control, Failure, Flags, Output};
+use crate::commands::{Call, Control, Failure, Flags, Output, named};
 use crate::resp::control::connection::ok;
 use crate::resp::session::Session;
 
 pub(crate) async fn start(session: &mut Session, output: &mut Output) -> Result<(), Failure> {
-    session.shared.gate.kv()?.access.administers(&session.principal()).await?;
+    session.shared.gate.kv()?.access.administers_by(&session.principal(), named(b"monitor")).await?;
     session.join_hub()?.listener.start_monitor();
     session.client.is_monitor.store(true, Relaxed);
     ok(output)

@@ -6,8 +6,7 @@
 
 use std::ops::Range;
 
-use crate::commands::glob;
-use crate::model::Kind;
+use crate::model::{Kind, glob};
 use crate::service::{Collection, Stream};
 use crate::ui::fields::Fields;
 use crate::ui::keys::order::Natural;

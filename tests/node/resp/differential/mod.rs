@@ -3,6 +3,7 @@
 //! Replies are compared byte for byte. `rule` lists the exceptions: order, random choices and time.
 //! `KVORUM_RESP_SEEDS` sets the number of sequences.
 
+mod acl;
 mod connection;
 mod coverage;
 mod functions;

@@ -1,4 +1,4 @@
-//! Patterns of KEYS, SCAN and CONFIG GET, as Redis reads them: `*`, `?`, `[a-z]`, `[^a]`, `\` before a character.
+//! Patterns of KEYS, SCAN, CONFIG GET and ACL rules, as Redis reads them: `*`, `?`, `[a-z]`, `[^a]`, `\` before a character.
 
 /// Whether `text` matches `pattern`.
 pub(crate) fn matches(pattern: &[u8], text: &[u8]) -> bool {
