@@ -289,3 +289,16 @@ fn an_entry_of_a_lower_level_has_no_part_that_came_later() {
     let without = SettingsChange { voters: None, ..change };
     assert_eq!(read(Level::FIRST).transactions[0].commands, [Command::Configure(without)]);
 }
+
+/// Goal: the patterns of a user keep their encoding.
+#[test]
+fn patterns_have_a_fixed_encoding() {
+    let bytes = b"\x97\x01\x01\xc4\x01u\xc0\x92\x01\x93\x00\xc4\x04+get\
+                  \x93\x00\x93\x92\x02\xc4\x02a*\x92\x01\xc4\x02?b\x92\x00\xc4\x01c\x91\xc4\x01n\x00\x00";
+    let record = decode_account(&Bytes::from_static(bytes)).expect("a user");
+    assert_eq!(encode_account(&record), bytes);
+    let AccountRecord::User(user) = record else { panic!("no user") };
+    let allows = |access| ["aa", "bb", "c"].map(|key| user.permissions.allow(access, key.as_bytes()));
+    assert_eq!([Access::Read, Access::Write].map(allows), [[false, true, true], [false, true, false]]);
+    assert!(user.permissions.allow_channel(Access::Write, b"n") && user.permissions.has_acl_rules());
+}

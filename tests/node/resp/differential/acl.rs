@@ -93,7 +93,8 @@ fn is_fenced(rules: &str, admin_commands: &str, command: &Words) -> bool {
 /// Whether the servers disagree on the keys of a damaged command, such as one that repeats STORE.
 fn has_other_keys(pair: &mut Pair, command: &Words) -> bool {
     let question = [words("COMMAND GETKEYS"), command.clone()].concat();
-    ask(&mut pair.ours, question.clone()) != ask(&mut pair.theirs, question)
+    let theirs = ask(&mut pair.theirs, question.clone());
+    !theirs.is_success() || theirs != ask(&mut pair.ours, question)
 }
 
 /// Commands that a user may run, with the keys and options of the other comparisons.
@@ -135,7 +136,9 @@ fn compare(pair: &mut Pair, seed: u64, counts: &mut [usize; 2]) -> Vec<String> {
         let is_allowed = ours.text() == "OK";
         counts[usize::from(is_allowed)] += 1;
         let agrees = is_allowed == (theirs.text() == "OK")
-            || !is_allowed && (is_fenced(&rules, &admin_commands, command) || has_other_keys(pair, command));
+            || !is_allowed
+                && (is_fenced(&rules, &admin_commands, command)
+                    || ours.text().ends_with(" key") && has_other_keys(pair, command));
         let holds = reply.as_ref().is_none_or(|reply| {
             is_allowed != reply.text().starts_with("NOPERM") || is_allowed && is_in(NEED_READS, command)
         });
