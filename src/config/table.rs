@@ -210,7 +210,7 @@ table! {
         /// Comma-separated peer addresses that a new node contacts to join; if the node is a seed and no cluster
         /// exists, the seeds create one
         seeds: Vec<String> = "", names;
-        /// File of shared cluster secrets, one per line; a node sends the first and accepts all; required unless
+        /// File of shared cluster secrets, one per line; a node uses the first and accepts all; required unless
         /// `peer.listen` is loopback
         secret_file: Option<PathBuf> = "", path;
         /// TOML file with cluster settings under the keys of `store.*`; the node applies each change of it to the

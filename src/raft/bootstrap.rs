@@ -118,6 +118,11 @@ impl BootstrapState {
         self.cluster.get().is_some()
     }
 
+    /// The address at which peers reach this node.
+    pub(crate) fn advertise(&self) -> &str {
+        &self.name.advertise
+    }
+
     /// This node's introduction.
     pub(crate) fn hello(&self) -> HelloReply {
         HelloReply {

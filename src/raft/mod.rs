@@ -60,6 +60,7 @@ pub use error::{AdminError, ClusterError, Failure, ReadError, WriteError};
 pub use node::{Backup, Consistency, Node, Read};
 pub use options::{Lifetimes, Motive, Options, Pause, Restore, YieldPolicy};
 pub(crate) use options::{UndoWindow, run_long};
+pub use peer::challenge;
 pub(crate) use peer::message;
 pub(crate) use peer::message::{StatsReply, StatsRequest, StatsSample};
 pub use peer::transport::{Connection, Incoming, Transport};

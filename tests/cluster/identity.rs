@@ -341,7 +341,7 @@ fn a_node_that_nobody_can_admit_anew_says_so() {
 }
 
 /// Makes it look as if the machine had restarted since the node last ran in this directory.
-fn restarted_machine(path: &Path) {
+pub(super) fn restarted_machine(path: &Path) {
     let mark = path.join("running.json");
     let text = fs::read_to_string(&mark).expect("the mark of a node that was killed");
     let mut mark_of: serde_json::Value = serde_json::from_str(&text).expect("JSON");

@@ -30,6 +30,7 @@ mod pauses;
 mod redis_clients;
 mod redis_failover;
 mod restore;
+mod secrets;
 mod settings;
 mod shard_backups;
 mod shard_clients;

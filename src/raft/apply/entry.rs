@@ -45,13 +45,23 @@ impl Prepared {
 fn decode(bytes: &Bytes, max_level: Level) -> Result<(Tags, LogEntry, Option<Round>), DecodeError> {
     let (tags, bytes) = codec::split_tags(bytes)?;
     let (entry, round) = codec::decode_any(&bytes)?;
+    match Some(highest_level(&entry)).filter(|level| *level > max_level) {
+        Some(level) => Err(DecodeError::Unknown { what: "level", code: u64::from(level.0) }),
+        None => Ok((tags, entry, round)),
+    }
+}
+
+/// The highest level that an entry has or raises to. `None` for an entry of raft, and for a part of a staged round.
+pub(crate) fn level_of_entry(bytes: &Bytes) -> Option<Level> {
+    let (_, entry, _) = decode(bytes, Level::LATEST).ok()?;
+    Some(highest_level(&entry))
+}
+
+fn highest_level(entry: &LogEntry) -> Level {
     let commands = entry.transactions.iter().flat_map(|transaction| &transaction.commands);
     let raised = commands.filter_map(|command| match command {
         Command::Raise(level) => Some(*level),
         _ => None,
     });
-    match raised.chain([entry.level]).find(|level| *level > max_level) {
-        Some(level) => Err(DecodeError::Unknown { what: "level", code: u64::from(level.0) }),
-        None => Ok((tags, entry, round)),
-    }
+    raised.fold(entry.level, Level::max)
 }

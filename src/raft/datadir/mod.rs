@@ -3,10 +3,11 @@
 //! ```text
 //! wal/, snapshots/  recovery         a backup          restore
 //! no quorum left    lost_quorum      an earlier state  past
-//! a stopped node    last_state
+//! a stopped node    last_state       the last level    level
 //! ```
 
 mod last_state;
+mod level;
 mod lost_quorum;
 mod past;
 mod recovery;
@@ -16,6 +17,7 @@ mod stopped;
 mod time_note;
 
 pub(crate) use last_state::LastState;
+pub(crate) use level::{last_level, logged_level};
 pub use lost_quorum::recover;
 pub use past::replay_log;
 pub(crate) use past::{Moment, Past, PastError, Rebuilt, flushes_in};

@@ -1,4 +1,4 @@
-//! Tells framed connections from gRPC, and serves the former.
+//! Responds to the challenge of a new connection, tells framed connections from gRPC, and serves the former.
 
 use std::future::ready;
 use std::io;
@@ -6,12 +6,16 @@ use std::sync::Arc;
 
 use futures_util::{StreamExt, TryStreamExt};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite};
+use tokio::time::timeout;
 
 use super::dispatcher::Dispatcher;
 use crate::boxed::boxed;
 use crate::raft::Connection;
+use crate::raft::peer::challenge::{self, CHALLENGE, random_nonce};
 use crate::raft::peer::message::{Opening, StreamedRequest};
-use crate::raft::peer::{APPEND_PATH, CONVERSE_PATH, FRAMED, Framed, Guarded, Proof, Rejection, Secret};
+use crate::raft::peer::{
+    APPEND_PATH, CONVERSE_PATH, FRAMED, Framed, Guarded, PROOF_TIMEOUT, Proof, Rejection, Secret,
+};
 
 /// Returns a connection that is for gRPC.
 pub(super) async fn divert<IO: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
@@ -19,7 +23,11 @@ pub(super) async fn divert<IO: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
     dispatcher: Arc<Dispatcher>,
     secret: Arc<Secret>,
 ) -> Option<Guarded<IO>> {
-    let first = connection.read_u8().await.ok()?;
+    let mut first = connection.read_u8().await.ok()?;
+    if first == CHALLENGE {
+        connection.unread(first);
+        first = timeout(PROOF_TIMEOUT, authenticate(&mut connection, &dispatcher, &secret)).await.ok()??;
+    }
     if first != FRAMED {
         connection.unread(first);
         return Some(connection);
@@ -30,13 +38,31 @@ pub(super) async fn divert<IO: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
     None
 }
 
+/// Runs the challenge, and returns the byte that follows it. The caller reports a failure.
+async fn authenticate<IO: AsyncRead + AsyncWrite + Unpin>(
+    connection: &mut Guarded<IO>,
+    dispatcher: &Dispatcher,
+    secret: &Secret,
+) -> Option<u8> {
+    let secrets = secret.all();
+    let proven = challenge::respond(connection, &secrets, dispatcher.advertise(), random_nonce()).await;
+    if matches!(proven, Err(challenge::Error::WrongProof)) {
+        dispatcher.count(Rejection::Secret);
+    }
+    let proof = connection.proof();
+    proof.set_secret(proven.ok()?);
+    proof.prove().then_some(())?;
+    connection.read_u8().await.ok()
+}
+
 async fn serve(
     mut framed: Framed,
     proof: Proof,
     dispatcher: Arc<Dispatcher>,
     secret: Arc<Secret>,
 ) -> io::Result<()> {
-    let Opening { method, envelope, secret: given } = framed.first().await?;
+    let Opening { method, envelope, secret: sent } = framed.first().await?;
+    let given = proof.secret_or(sent);
     let is_peer = move || secret.accepts(given.as_deref());
     let responses = match method.as_str() {
         _ if !is_peer() => Err(Rejection::Secret),

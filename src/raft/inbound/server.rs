@@ -1,8 +1,8 @@
 //! The listener for peers: gRPC and framed connections on a port of its own.
 //!
-//! It checks the secret and the envelope, which are headers, before it reads a message. Then it passes the
-//! message to the [`Dispatcher`]. It answers from the very start, before the node has a cluster, because
-//! seeds have to find one another.
+//! It checks the secret and the envelope before it reads a message. The secret comes from the challenge of the
+//! connection, or from a header. Then it passes the message to the [`Dispatcher`]. It answers from the very start,
+//! before the node has a cluster, because seeds have to find one another.
 
 use std::convert::Infallible;
 use std::future::Future;
@@ -111,7 +111,7 @@ where
     let incoming = incoming
         .filter_map(|accepted| std::future::ready(accepted.ok()))
         .map(move |io| divert(admission.hold(io), Arc::clone(&dispatcher), Arc::clone(&secret)))
-        // The admission limits the connections that have sent nothing.
+        // The admission limits the connections that have sent nothing, or have not finished the challenge.
         .buffer_unordered(usize::MAX)
         .filter_map(|connection| std::future::ready(connection.map(io::Result::Ok)));
     tonic::transport::Server::builder()
@@ -142,7 +142,8 @@ impl Peer {
             }
         }
         let metadata = MetadataMap::from_headers(picked);
-        let given = metadata.get_bin(SECRET_HEADER).and_then(|secret| secret.to_bytes().ok());
+        let sent = metadata.get_bin(SECRET_HEADER).and_then(|secret| secret.to_bytes().ok());
+        let given = proof.and_then(|proof| proof.secret_or(sent.map(Vec::from)));
         if !self.secret.accepts(given.as_deref()) {
             return Err(self.refuse(Rejection::Secret));
         }

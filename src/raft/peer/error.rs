@@ -1,5 +1,7 @@
 //! Errors of calls to peers, and how a refusal travels.
 
+use std::error::Error;
+
 use tonic::metadata::MetadataValue;
 use tonic::{Code, ConnectError, Status};
 
@@ -35,10 +37,11 @@ impl CallError {
         if status.code() == Code::Unimplemented && status.message() == UNKNOWN_REQUEST {
             return CallError::Refused(Rejection::Malformed);
         }
-        let mut cause: Option<&dyn std::error::Error> = Some(status);
+        let mut cause: Option<&(dyn Error + 'static)> = Some(status);
         while let Some(error) = cause {
             if error.is::<ConnectError>() {
-                return CallError::Unsent(root_cause(error).to_string());
+                let cause = root_cause(error);
+                return cause.downcast_ref().cloned().unwrap_or_else(|| CallError::Unsent(cause.to_string()));
             }
             cause = error.source();
         }
@@ -48,7 +51,7 @@ impl CallError {
 }
 
 /// The innermost cause. The errors around it only say that a call failed.
-fn root_cause(mut error: &dyn std::error::Error) -> &dyn std::error::Error {
+fn root_cause<'a>(mut error: &'a (dyn Error + 'static)) -> &'a (dyn Error + 'static) {
     while let Some(cause) = error.source() {
         error = cause;
     }

@@ -30,7 +30,7 @@ use super::message::{Opened, Opening};
 use super::transport::Connection;
 use crate::clock::ticks;
 
-/// The first byte of a connection.
+/// The first byte of a connection, after its challenge.
 pub(crate) const FRAMED: u8 = 0x89;
 
 /// Longest message: a transaction of the largest size, and its envelope.

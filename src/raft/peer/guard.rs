@@ -77,10 +77,15 @@ pub(crate) enum Rejection {
     Memory,
     #[error("the request arrives too slowly for its timeout")]
     Slow,
+    /// Only the caller gives this reason, so it is in no message and no metric.
+    #[error(
+        "the node runs version 0.6 or earlier and needs the secret itself, which this node does not send: upgrade it"
+    )]
+    Outdated,
 }
 
 impl Rejection {
-    /// All reasons.
+    /// All reasons that a receiver sends.
     const ALL: [Rejection; 15] = [
         Rejection::Secret,
         Rejection::Malformed,
@@ -117,6 +122,7 @@ impl Rejection {
             Rejection::RolledBack => "rolled-back",
             Rejection::Memory => "memory",
             Rejection::Slow => "slow",
+            Rejection::Outdated => "outdated",
         }
     }
 

@@ -1,40 +1,34 @@
 //! [`Link`]: the connections to one node.
 //!
-//! A connection is made when it is needed, and again after it broke. Its name is resolved each time, because
-//! a pod that restarts has a new address. There are several connections, so that short messages do not wait
-//! behind long ones: for votes, heartbeats and reads, entries, forwarded writes, and snapshots.
+//! A connection is made when it is needed, and again after it broke. There are several connections, so that short
+//! messages do not wait behind long ones: for votes, heartbeats and reads, entries, forwarded writes, and snapshots.
 
 use std::collections::HashMap;
-use std::io;
 use std::pin::pin;
 use std::sync::Arc;
-use std::task::{Context, Poll};
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use futures_util::stream::BoxStream;
 use futures_util::{Stream, StreamExt};
-use hyper_util::rt::TokioIo;
 use parking_lot::Mutex;
 use prost::Message;
-use tokio::net::{TcpStream, lookup_host};
 use tokio::runtime::{self, Handle};
 use tokio::sync::Notify;
-use tokio::time::timeout;
 use tonic::Status;
-use tonic::codegen::Service;
-use tonic::codegen::http::uri::{PathAndQuery, Uri};
-use tonic::metadata::MetadataValue;
-use tonic::transport::{Channel, Endpoint};
+use tonic::codegen::http::uri::PathAndQuery;
+use tonic::transport::Channel;
 use tonic_prost::ProstCodec;
 
+use super::channels::{Channels, Pair};
+use super::dialer::Dialer;
 use super::error::CallError;
 use super::framed::{Framed, MAX_MESSAGE_BYTES, Messages, READ_TIMEOUT, SILENCE_TIMEOUT};
 use super::guard::Rejection;
 use super::multiplex::{Answers, MultiplexedStream};
 use super::pieces;
 use super::secret::Secret;
-use super::transport::{Connection, Transport};
+use super::transport::Transport;
 use crate::boxed::boxed;
 use crate::model::limits::MAX_ROUND_BYTES;
 use crate::raft::peer::message::{self, Envelope, Forward, Opening, StreamedRequest, StreamedResponse};
@@ -42,22 +36,6 @@ use bytes::Bytes;
 
 /// The group in the envelope of a stream between shards. No raft group has this number.
 pub(crate) const SHARD_GROUP: u32 = u32::MAX;
-
-/// How long a connection may take to open.
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
-
-/// A connection is closed if the other side answers no ping for this time.
-pub(crate) const KEEP_ALIVE_TIMEOUT: Duration = Duration::from_secs(2);
-
-/// Flow-control window of a stream.
-const STREAM_WINDOW_BYTES: u32 = 4 << 20;
-
-/// Flow-control window of a connection.
-const CONNECTION_WINDOW_BYTES: u32 = 16 << 20;
-
-/// Headers for the envelope and the secret.
-pub(crate) const ENVELOPE_HEADER: &str = "kvorum-envelope-bin";
-pub(crate) const SECRET_HEADER: &str = "kvorum-secret-bin";
 
 pub(crate) const CALL_PATH: &str = "/kvorum.Peer/Call";
 pub(crate) const APPEND_PATH: &str = "/kvorum.Peer/Append";
@@ -69,13 +47,10 @@ pub(crate) const CONVERSE_PATH: &str = "/kvorum.Peer/Converse";
 pub(crate) struct Link(Arc<Inner>);
 
 struct Inner {
-    quick: Channel,
-    snapshots: Channel,
+    dialer: Arc<Dialer>,
+    channels: Channels,
     /// For another shard that settles lost writes. It gives up a silent connection as early as a member does.
     settled: MultiplexedStream,
-    secret: Arc<Secret>,
-    address: String,
-    transport: Option<Arc<dyn Transport>>,
     /// One for each runtime.
     questions: Mutex<HashMap<runtime::Id, Arc<MultiplexedStream>>>,
     /// Apart, because a large transaction must not delay questions.
@@ -94,31 +69,10 @@ impl Link {
         secret: Arc<Secret>,
         transport: Option<&Arc<dyn Transport>>,
     ) -> Result<Link, CallError> {
-        let endpoint = Endpoint::from_shared(format!("http://{address}"))
-            .map_err(|error| CallError::Unsent(format!("{address}: {error}")))?
-            .connect_timeout(CONNECT_TIMEOUT)
-            .tcp_nodelay(true)
-            .http2_keep_alive_interval(KEEP_ALIVE_TIMEOUT / 2)
-            .keep_alive_timeout(KEEP_ALIVE_TIMEOUT)
-            .keep_alive_while_idle(true)
-            .initial_stream_window_size(STREAM_WINDOW_BYTES)
-            .initial_connection_window_size(CONNECTION_WINDOW_BYTES);
-        let channel = || match transport {
-            None => endpoint.connect_lazy(),
-            Some(transport) => endpoint.connect_with_connector_lazy(Connector(Arc::clone(transport))),
-        };
+        let dialer = Arc::new(Dialer::new(address, secret, transport.cloned()));
+        let channels = Channels::new(address, Arc::clone(&dialer))?;
         let (settled, questions, forwards, commit_wanted) = Default::default();
-        Ok(Link(Arc::new(Inner {
-            quick: channel(),
-            snapshots: channel(),
-            settled,
-            secret,
-            address: address.to_owned(),
-            transport: transport.cloned(),
-            questions,
-            forwards,
-            commit_wanted,
-        })))
+        Ok(Link(Arc::new(Inner { dialer, channels, settled, questions, forwards, commit_wanted })))
     }
 
     /// Notified when a reader on that node waits for a commit of this one.
@@ -214,26 +168,13 @@ impl Link {
         silence: Duration,
         requests: BoxStream<'static, T>,
     ) -> BoxFuture<'static, Result<Messages<U>, CallError>> {
-        let opening = Opening { method: method.to_owned(), envelope, secret: self.0.secret.sent() };
-        let link = self.clone();
+        let dialer = Arc::clone(&self.0.dialer);
         Box::pin(async move {
-            let connection = link.connect().await.map_err(|error| CallError::Unsent(error.to_string()))?;
+            let (connection, credential) = dialer.dial().await?;
+            let secret = credential.sent().map(<[u8]>::to_vec);
+            let opening = Opening { method: method.to_owned(), envelope, secret };
             Framed::new(connection).open(&opening, silence, requests).await
         })
-    }
-
-    async fn connect(&self) -> io::Result<Connection> {
-        if let Some(transport) = &self.0.transport {
-            return timeout(CONNECT_TIMEOUT, transport.connect(&self.0.address)).await?;
-        }
-        // A slow resolver does not count, and an address that is silent does not hide the next one.
-        let mut result = Err(io::Error::other("the host has no address"));
-        for address in lookup_host(&self.0.address).await? {
-            if result.is_err() {
-                result = async { timeout(CONNECT_TIMEOUT, TcpStream::connect(address)).await? }.await;
-            }
-        }
-        result.and_then(|stream| stream.set_nodelay(true).map(|()| Connection::new(stream)))
     }
 
     /// Sends a request and waits for the answer, at most for `patience`.
@@ -244,15 +185,18 @@ impl Link {
         patience: Duration,
     ) -> Result<message::PeerResponse, CallError> {
         boxed(async move {
-            let request = self.request(envelope, message::Request { body: Some(ask) });
             let answering = async {
-                let mut grpc = ready(&self.0.quick).await?;
-                let codec = ProstCodec::<message::Request, message::Response>::default();
-                grpc.unary(request, PathAndQuery::from_static(CALL_PATH), codec).await
+                let channels = self.0.channels.current();
+                match unary(&channels, envelope, ask.clone()).await {
+                    // The attempt has shown that the other side needs another credential.
+                    Err(CallError::Unsent(_)) if !Arc::ptr_eq(&channels, &self.0.channels.current()) => {
+                        unary(&self.0.channels.current(), envelope, ask).await
+                    }
+                    answer => answer,
+                }
             };
             let answer = tokio::time::timeout(patience, answering).await;
-            let answer = answer.map_err(|_| CallError::Lost("timed out".into()))?;
-            let response = answer.map_err(|status| CallError::of(&status))?.into_inner();
+            let response = answer.map_err(|_| CallError::Lost("timed out".into()))??;
             response.body.ok_or_else(|| CallError::Lost("unknown response from a newer version".into()))
         })
         .await
@@ -273,26 +217,29 @@ impl Link {
         envelope: &Envelope,
         pieces: impl Stream<Item = message::SnapshotChunk> + Send + 'static,
     ) -> Result<message::Installed, CallError> {
-        let request = self.request(envelope, pieces);
+        let channels = self.0.channels.current();
+        let request = channels.request(envelope, pieces);
         let sending = async {
-            let mut grpc = ready(&self.0.snapshots).await?;
+            let mut grpc = ready(&channels.snapshots).await?;
             let codec = ProstCodec::<message::SnapshotChunk, message::Installed>::default();
             grpc.client_streaming(request, PathAndQuery::from_static(INSTALL_PATH), codec).await
         };
         sending.await.map(tonic::Response::into_inner).map_err(|status| CallError::of(&status))
     }
+}
 
-    fn request<T>(&self, envelope: &Envelope, message: T) -> tonic::Request<T> {
-        let mut request = tonic::Request::new(message);
-        let metadata = request.metadata_mut();
-        metadata.insert_bin(ENVELOPE_HEADER, MetadataValue::from_bytes(&envelope.encode_to_vec()));
-        if let Some(secret) = self.0.secret.sent() {
-            let mut secret = MetadataValue::from_bytes(&secret);
-            secret.set_sensitive(true);
-            metadata.insert_bin(SECRET_HEADER, secret);
-        }
-        request
-    }
+async fn unary(
+    channels: &Pair,
+    envelope: &Envelope,
+    ask: message::PeerRequest,
+) -> Result<message::Response, CallError> {
+    let request = channels.request(envelope, message::Request { body: Some(ask) });
+    let answering = async {
+        let mut grpc = ready(&channels.quick).await?;
+        let codec = ProstCodec::<message::Request, message::Response>::default();
+        grpc.unary(request, PathAndQuery::from_static(CALL_PATH), codec).await
+    };
+    answering.await.map(tonic::Response::into_inner).map_err(|status| CallError::of(&status))
 }
 
 /// Joins the parts of the response of another shard.
@@ -314,24 +261,6 @@ async fn shard_response(mut parts: impl Stream<Item = StreamedResponse> + Unpin)
 /// For the error of opening a stream: no request is sent before that.
 fn unsent(error: CallError) -> CallError {
     if let CallError::Lost(reason) = error { CallError::Unsent(reason) } else { error }
-}
-
-/// Opens connections through a [`Transport`].
-struct Connector(Arc<dyn Transport>);
-
-impl Service<Uri> for Connector {
-    type Response = TokioIo<Connection>;
-    type Error = io::Error;
-    type Future = BoxFuture<'static, io::Result<Self::Response>>;
-
-    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Poll::Ready(Ok(()))
-    }
-
-    fn call(&mut self, address: Uri) -> Self::Future {
-        let connecting = self.0.connect(address.authority().map_or("", |authority| authority.as_str()));
-        Box::pin(async move { connecting.await.map(TokioIo::new) })
-    }
 }
 
 /// A gRPC client on `channel`, once that is connected.

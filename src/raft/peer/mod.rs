@@ -3,6 +3,7 @@
 //!
 //! ```text
 //! outbound -- link -- multiplex ~~~~ transport (TCP or TLS) ~~~~ inbound
+//!             dialer, challenge: both ends of a new connection prove the secret
 //!             guard: checks the envelope before a message is read
 //! ```
 //!
@@ -10,6 +11,10 @@
 //! other.
 
 mod backoff;
+pub mod challenge;
+mod channels;
+mod dialer;
+mod disclosure;
 mod error;
 mod framed;
 mod guard;
@@ -24,15 +29,13 @@ mod unproven;
 mod window;
 
 pub(crate) use backoff::{PeerBackoff, Purpose};
+pub(crate) use channels::{ENVELOPE_HEADER, KEEP_ALIVE_TIMEOUT, SECRET_HEADER};
 pub(crate) use error::{CallError, UNKNOWN_REQUEST, refused};
 pub(crate) use framed::{FRAMED, Framed, MAX_MESSAGE_BYTES, Messages};
 pub(crate) use guard::{Guard, LocalIdentity, Rejection};
-pub(crate) use link::{
-    APPEND_PATH, CALL_PATH, CONVERSE_PATH, ENVELOPE_HEADER, INSTALL_PATH, KEEP_ALIVE_TIMEOUT, Link,
-    SECRET_HEADER, SHARD_GROUP,
-};
+pub(crate) use link::{APPEND_PATH, CALL_PATH, CONVERSE_PATH, INSTALL_PATH, Link, SHARD_GROUP};
 pub(crate) use pieces::Joiner;
 pub(crate) use secret::Secret;
 pub(crate) use tls::Tls;
-pub(crate) use unproven::{Guarded, Proof, UnprovenLimit};
+pub(crate) use unproven::{Guarded, PROOF_TIMEOUT, Proof, UnprovenLimit};
 pub(crate) use window::{Answers, Window};

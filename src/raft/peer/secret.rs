@@ -1,11 +1,14 @@
 //! The secret that members share.
 //!
-//! The file has one secret on each line. A node sends the first and accepts all of them. So a secret can be
+//! The file has one secret on each line. A node proves the first and accepts all of them. So a secret can be
 //! replaced without a stop: add the new one as the second line on all nodes, then move it to the first line,
 //! then remove the old one. The node reads the file again when it changes, also if it is a symbolic link that
 //! now leads elsewhere.
 //!
-//! Comments are never sent or accepted. Older versions take every line byte for byte. So that they can share a file
+//! Version 0.6 lacks the [`challenge`](super::challenge), and sends and expects the secret itself. Every node accepts that
+//! form too. [`Disclosure`] decides whether it may send it.
+//!
+//! Comments are never used or accepted. Older versions take every line byte for byte. So that they can share a file
 //! with this one, a node sends the first line in the encoding of the file, and accepts a secret in any encoding.
 
 use std::path::PathBuf;
@@ -13,6 +16,7 @@ use std::sync::Arc;
 
 use parking_lot::RwLock;
 
+use super::disclosure::Disclosure;
 use crate::disk::Disk;
 use crate::text;
 
@@ -22,10 +26,11 @@ const MAX_FILE_BYTES: u64 = 64 << 10;
 /// Shortest secret that is accepted, in bytes.
 const MIN_SECRET_BYTES: usize = 16;
 
-/// The secret that every call of a peer must carry. Without a file no secret is needed.
+/// The secret that every peer must know. Without a file no secret is needed.
 pub(crate) struct Secret {
     file: Option<(Arc<dyn Disk>, PathBuf)>,
     lines: RwLock<Lines>,
+    pub(crate) disclosure: Disclosure,
 }
 
 /// The content of the file.
@@ -42,9 +47,14 @@ impl Secret {
     /// A description of the fault in the file.
     pub(crate) fn load(disk: &Arc<dyn Disk>, path: Option<PathBuf>) -> Result<Secret, String> {
         let file = path.map(|path| (Arc::clone(disk), path));
-        let secret = Secret { file, lines: RwLock::default() };
+        let secret = Secret { file, lines: RwLock::default(), disclosure: Disclosure::default() };
         secret.reload()?;
         Ok(secret)
+    }
+
+    /// Names the seeds, which may get the secret while this node is empty.
+    pub(crate) fn with_seeds(self, seeds: Vec<String>) -> Secret {
+        Secret { disclosure: Disclosure::new(seeds), ..self }
     }
 
     /// Reads the file again. Call this on a thread for blocking work. After an error the former secrets stay
@@ -68,8 +78,22 @@ impl Secret {
         Ok(())
     }
 
-    /// The secret that this node sends, if any.
-    pub(super) fn sent(&self) -> Option<Vec<u8>> {
+    /// The secret that this node proves, if it has any.
+    pub(super) fn first(&self) -> Option<Vec<u8>> {
+        self.lines.read().secrets.first().cloned()
+    }
+
+    /// The secrets whose proofs this node accepts.
+    pub(crate) fn all(&self) -> Vec<Vec<u8>> {
+        self.lines.read().secrets.clone()
+    }
+
+    /// The secret for a node at `address` that lacks the challenge. `None` if it must not get it.
+    pub(super) fn disclose_to(&self, address: &str) -> Option<Vec<u8>> {
+        self.sent().filter(|_| self.disclosure.allows(address))
+    }
+
+    fn sent(&self) -> Option<Vec<u8>> {
         self.lines.read().sent.clone()
     }
 

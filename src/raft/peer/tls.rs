@@ -253,7 +253,7 @@ impl Transport for Tls {
                     let proof = stream.proof();
                     let stream = acceptor.accept(stream).await.map_err(handshake_error);
                     let stream = stream.inspect_err(|error| tls.note_refused(from, error))?;
-                    // The certificate belongs to a member. The secret is checked with the first message.
+                    // The certificate belongs to a member. The check of the secret follows.
                     if proof.prove() {
                         Ok(Connection::new(stream))
                     } else {

@@ -2,15 +2,15 @@
 //!
 //! Any host that reaches the port can open connections. Each costs a file descriptor, which the log and the
 //! clients need. So the node keeps only a few such connections, and none for long. A new one closes the
-//! oldest. A peer identifies itself within one round trip, so it gets through beside any number of silent
-//! connections.
+//! oldest. A peer identifies itself within one round trip of its greeting, so it gets through beside any number of
+//! silent connections.
 
 use std::collections::VecDeque;
 use std::future::Future;
 use std::io;
 use std::pin::Pin;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::sync::{Arc, Weak};
+use std::sync::{Arc, OnceLock, Weak};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
@@ -24,7 +24,7 @@ use tonic::transport::server::Connected;
 pub(super) const MAX_UNPROVEN: usize = 64;
 
 /// How long a connection may stay open without proof.
-const PROOF_TIMEOUT: Duration = Duration::from_secs(5);
+pub(crate) const PROOF_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Most connections of peers: four for each member of the largest cluster, and as many again for those that
 /// are being replaced.
@@ -47,6 +47,8 @@ pub(crate) struct Proof(Arc<State>);
 struct State {
     admission: UnprovenLimit,
     is_proven: AtomicBool,
+    /// The secret that the other side has proven in the challenge.
+    secret: OnceLock<Vec<u8>>,
     /// A newer connection has taken its place.
     is_cut: AtomicBool,
     cut: Notify,
@@ -58,6 +60,7 @@ impl UnprovenLimit {
         let state = Arc::new(State {
             admission: self.clone(),
             is_proven: AtomicBool::new(false),
+            secret: OnceLock::new(),
             is_cut: AtomicBool::new(false),
             cut: Notify::new(),
         });
@@ -86,6 +89,17 @@ async fn watch(state: Arc<State>, until: Instant) {
 }
 
 impl Proof {
+    /// Records the secret that the other side has proven in the challenge.
+    pub(crate) fn set_secret(&self, secret: &[u8]) {
+        self.0.secret.get_or_init(|| secret.to_vec());
+    }
+
+    /// The secret that counts for a call or a stream that carries `sent`. The node checks it for each of them, because
+    /// it may have been withdrawn since the challenge.
+    pub(crate) fn secret_or(&self, sent: Option<Vec<u8>>) -> Option<Vec<u8>> {
+        self.0.secret.get().cloned().or(sent)
+    }
+
     /// Records that the other side is a peer. Returns `false` if there are too many connections of peers
     /// already.
     pub(crate) fn prove(&self) -> bool {

@@ -61,6 +61,7 @@ pub(crate) struct Opening {
     pub(crate) method: String,
     #[prost(message, required, tag = "2")]
     pub(crate) envelope: Envelope,
+    /// Only on a connection without a challenge.
     #[prost(bytes = "vec", optional, tag = "3")]
     pub(crate) secret: Option<Vec<u8>>,
 }
