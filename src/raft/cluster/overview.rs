@@ -25,6 +25,9 @@ use crate::store::StateHash;
 /// How long the leader may take to answer.
 const OVERVIEW_TIMEOUT: Duration = Duration::from_secs(1);
 
+/// The added delay after an automatic raise has failed. Another shard may stand in its way for days.
+const RAISE_RETRY_DELAY: Duration = Duration::from_secs(10);
+
 /// An absent member has this long to respond, because only its way to the leader may be broken.
 const ABSENT_MEMBER_TIMEOUT: Duration = Duration::from_millis(100);
 
@@ -338,6 +341,7 @@ impl Members {
             let _turn = self.change_lock.lock().await;
             if let Err(error) = self.raise(level, Instant::now() + CHANGE_TIMEOUT).await {
                 tracing::warn!(%error, %level, "the leader cannot raise the feature level");
+                *self.raisable.lock() = Some((level, Instant::now() + RAISE_RETRY_DELAY));
             }
         }
     }

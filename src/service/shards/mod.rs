@@ -11,6 +11,7 @@ mod floor;
 mod layout;
 mod libraries;
 mod map;
+mod nodes;
 mod parcels;
 mod peers;
 mod plan;

@@ -2,5 +2,6 @@
 
 mod challenge;
 mod disclosure;
+mod raise;
 pub(crate) mod rig;
 pub(crate) mod stranger;
