@@ -11,6 +11,7 @@
 #![allow(unreachable_pub, reason = "the modules are a library for the targets, too")]
 #![allow(clippy::disallowed_methods, reason = "seeds are read outside the product")]
 
+mod challenge;
 mod commands;
 mod config;
 mod document;
@@ -105,6 +106,11 @@ fn exercise(target: &str, mutations: usize, check: fn(&[u8]) -> bool) {
         number += 1;
     }
     println!("{target}: {} further mutations from {first} on", number - first);
+}
+
+#[test]
+fn only_the_true_peer_passes_the_challenge() {
+    exercise("challenge", 20_000, challenge::check);
 }
 
 #[test]
