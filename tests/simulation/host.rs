@@ -22,6 +22,9 @@ use crate::random::Random;
 /// Where every data directory is, each on the disk of its own host.
 pub(crate) const DATA: &str = "/data";
 
+/// The file of the cluster secret, on the same disk.
+const SECRET_FILE: &str = "/secret";
+
 /// The port of host 0.
 const PORT: u16 = 7_000;
 
@@ -63,6 +66,8 @@ pub(crate) struct Host {
     raft: Mutex<raft::Config>,
     /// The snapshot policy of its next process.
     snapshot: Mutex<SnapshotConfig>,
+    /// Whether its next process has a cluster secret.
+    has_secret: Mutex<bool>,
     /// The contents of the disk while no process runs.
     image: Mutex<Faulty>,
     life: Mutex<Option<Life>>,
@@ -110,6 +115,7 @@ impl Host {
             learner,
             raft: Mutex::default(),
             snapshot: Mutex::new(SnapshotConfig { every_s: 1_000_000, ..SnapshotConfig::default() }),
+            has_secret: Mutex::new(false),
             image: Mutex::new(Faulty::new()),
             life: Mutex::new(None),
             random: Mutex::new(random),
@@ -127,6 +133,11 @@ impl Host {
         Arc::new(Host { listen: peers[number], seeds, image: Mutex::new(image), ..new })
     }
 
+    /// Makes its next process run the challenge on each connection.
+    pub(crate) fn give_secret(&self) {
+        *self.has_secret.lock() = true;
+    }
+
     fn options(&self, disk: &SlowDisk) -> Options {
         Options {
             wal: wal::Config { segment_bytes: 64 << 10, cache_bytes: 32 << 10, ..wal::Config::default() },
@@ -138,6 +149,7 @@ impl Host {
                 seeds: self.seeds.clone(),
                 learner: self.learner,
                 replace_after: Duration::from_secs(3),
+                secret_file: self.has_secret.lock().then(|| SECRET_FILE.into()),
                 ..PeerConfig::default()
             },
             state_hash_every: 8,
@@ -171,6 +183,9 @@ impl Host {
     /// Starts a process on the present contents of the disk.
     pub(crate) fn start(self: &Arc<Self>) {
         let faulty = self.image.lock().clone();
+        if *self.has_secret.lock() {
+            faulty.put(SECRET_FILE.as_ref(), b"the secret of the simulation");
+        }
         let random = self.random.lock().fork(1);
         let disk = SlowDisk::new(faulty, self.threads.clone(), random, Arc::clone(&self.latency_us));
         let (node, over) = (Arc::new(Mutex::new(None)), CancellationToken::new());

@@ -168,7 +168,7 @@ fn every_seed_keeps_every_invariant() {
     run_seeds("every_seed", SEEDS, Workload::Strings);
 }
 
-/// Goal: with users too. A login that was ended opens nothing on any host, not even one that was cut off meanwhile.
+/// Goal: with users and a cluster secret too. A login that was ended opens nothing on any host, not even one that was cut off meanwhile.
 #[test]
 fn a_login_counts_everywhere_or_nowhere() {
     let total = run_seeds("a_login", SEEDS_WITH_ACCOUNTS, Workload::Accounts);

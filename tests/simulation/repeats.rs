@@ -48,7 +48,7 @@ fn a_seed_with_collections_has_one_history() {
     check_repeats(4, Workload::Collections);
 }
 
-/// Goal: also with users, whose secrets stay random.
+/// Goal: also with users and the challenge between members, whose secrets and nonces stay random.
 #[test]
 fn a_seed_with_accounts_has_one_history() {
     check_repeats(4, Workload::Accounts);

@@ -174,6 +174,9 @@ impl Simulation {
         let apart_ms = if random.percent(50) { 7_200_000 } else { 200 };
         for host in &hosts {
             host.clock.set_wrong(random.below(apart_ms) as i64 - apart_ms as i64 / 2);
+            if workload == Workload::Accounts {
+                host.give_secret();
+            }
         }
         let calm = random.percent(50) && workload != Workload::Sole;
         let (logs, ledger) = Default::default();
