@@ -440,3 +440,6 @@ fn edit_strings(link: &mut Link, count: usize) {
     let replies = link.calls(&["WATCH renamed", "MULTI", "RENAME renamed text", "GET text", "EXEC"]);
     assert_eq!(replies[4], format!("[OK {text}]"));
 }
+
+#[path = "upgrade_secrets.rs"]
+mod secrets;
