@@ -4,6 +4,7 @@
 //! A parser must do more than not crash. Each body also compares two readers of the same bytes, or the data
 //! that it read with the data that it writes back.
 
+pub mod acl;
 pub mod challenge;
 pub mod commands;
 pub mod config;

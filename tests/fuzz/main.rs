@@ -11,6 +11,7 @@
 #![allow(unreachable_pub, reason = "the modules are a library for the targets, too")]
 #![allow(clippy::disallowed_methods, reason = "seeds are read outside the product")]
 
+mod acl;
 mod challenge;
 mod commands;
 mod config;
@@ -106,6 +107,11 @@ fn exercise(target: &str, mutations: usize, check: fn(&[u8]) -> bool) {
         number += 1;
     }
     println!("{target}: {} further mutations from {first} on", number - first);
+}
+
+#[test]
+fn acl_rules_are_rejected_or_listed() {
+    exercise("acl", 1_000, acl::check);
 }
 
 #[test]

@@ -36,7 +36,7 @@ impl Forms {
 
     /// The form for a user whom the configuration declares. Rules that have not changed leave its grants as they are.
     pub(super) fn declared(&self, stored: Option<&Permissions>, level: Level) -> Result<Permissions, String> {
-        let rules = |permissions| AclUser { is_on: true, ..AclUser::stored(permissions) };
+        let rules = |permissions| AclUser { is_on: true, ..AclUser::stored(permissions) }.granted();
         match (stored, &self.granted) {
             (Some(stored), Ok(granted)) if stored.patterns().is_none() && rules(stored) == rules(granted) => {
                 Ok(granted.clone())
