@@ -24,6 +24,12 @@ pub(crate) enum Error {
     /// The certificate of a listener cannot be used.
     #[error("cannot set up TLS: {0}")]
     Tls(String),
+    /// The server would be open, although this variable has a password.
+    #[error(
+        "{0} is set, but the server does not read it and would serve clients without a password: start it with \
+         --requirepass PASSWORD, or with --requirepass \"\" to leave it open"
+    )]
+    IgnoredPassword(String),
     /// The node did not open.
     #[error("the node did not start")]
     Open(#[from] OpenError),

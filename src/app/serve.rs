@@ -14,7 +14,7 @@ use super::notes::note_limit;
 use super::open::{Opened, is_first_start, open};
 use super::polling;
 use super::provision::Provision;
-use super::redis::announce_ready;
+use super::redis::{announce_ready, check_new_server_is_closed, check_server_is_closed};
 use super::reload::{Reread, end_of_maintenance, follow_hang_ups};
 use super::setup::Setup;
 use super::stop::{Resources, check_early_stop, stop};
@@ -102,13 +102,16 @@ fn stand_in<T>(config: &Config, end: impl Future<Output = T>) -> Result<Option<T
 }
 
 async fn run(loaded: Loaded, reread: Reread, setup: &Setup, raft: Handle) -> Result<(), Error> {
+    let is_new = is_first_start(setup);
+    if is_new {
+        check_new_server_is_closed(setup)?;
+    }
     let mut signals = Signals::listen()?;
     let gate = Arc::new(Gate::starting(Arc::clone(&setup.obstacle)));
     let tasks = Tasks::new();
     tasks.spawn("hang-ups", follow_hang_ups(HangUps::listen()?, loaded, reread, tasks.stopped()));
     let Listening { redis_address, cluster_port, loopback, starting, welcome } =
         listen(setup, &gate, &tasks).await?;
-    let is_new = is_first_start(setup);
     let opening = raft.spawn(boxed(open(setup.clone())));
     let abort = opening.abort_handle();
     let assembled = async {
@@ -193,6 +196,7 @@ async fn assemble(gate: &Gate, opened: Opened) -> Result<Parts, Error> {
             failure = node.failed() => return Err(failure.into()),
         }
     }
+    check_server_is_closed(setup, kv.door())?;
     report(setup, node, &kv);
     Ok(Parts { opened, history, kv, provision })
 }

@@ -28,11 +28,7 @@ pub(super) fn report(setup: &Setup, node: &Node, kv: &Kv) {
         );
     }
     match &setup.redis {
-        Some(redis) => {
-            let is_open = !kv.door().must_log_in;
-            report_directives(setup, redis, is_open);
-            report_bitnami(redis, is_open);
-        }
+        Some(redis) => report_directives(setup, redis, !kv.door().must_log_in),
         None => {
             report_reach(setup);
             report_old_files(setup, node);
@@ -72,24 +68,6 @@ fn report_directives(Setup { config, .. }: &Setup, redis: &RedisServer, is_open:
         tracing::warn!(
             "protected mode is off and there is no password: every client that reaches the port has full access; set --requirepass"
         );
-    }
-}
-
-/// Bitnami's image takes its password from variables, and keeps its data elsewhere.
-fn report_bitnami(redis: &RedisServer, is_open: bool) {
-    let is_set = |name: &&str| std::env::var_os(name).is_some_and(|value| !value.is_empty());
-    let variables = ["REDIS_PASSWORD", "REDIS_PASSWORD_FILE", "VALKEY_PASSWORD", "VALKEY_PASSWORD_FILE"];
-    if let Some(name) = variables.into_iter().find(is_set).filter(|_| is_open) {
-        tracing::warn!(
-            "{name} is set, but the server does not read it and has no password: start it with --requirepass"
-        );
-    }
-    for dir in ["/bitnami/redis/data", "/bitnami/valkey/data"] {
-        if redis.dir != Path::new(dir) && Real.read_dir(Path::new(dir)).is_ok_and(|names| !names.is_empty()) {
-            tracing::warn!(
-                "{dir} has data that is not loaded: start the server with --dir {dir} --appendonly yes"
-            );
-        }
     }
 }
 

@@ -138,7 +138,7 @@ impl From<app::Error> for Failure {
         let exit = match &error {
             app::Error::System(_) => Exit::Io,
             app::Error::Listen { .. } => Exit::Listen,
-            app::Error::Tls(_) => Exit::Configuration,
+            app::Error::Tls(_) | app::Error::IgnoredPassword(_) => Exit::Configuration,
             app::Error::Open(error) => of_open(error),
             app::Error::Node(raft::Failure::LevelTooHigh(_)) => Exit::LevelTooHigh,
             app::Error::Node(raft::Failure::Retired(_)) => Exit::Retired,

@@ -83,7 +83,7 @@ CASES = {
         client="-s /run/redis/redis.sock",
         uid=1000,
     ),
-    "no volume, and a variable that no server reads": Case({"volumes": [], "environment": {"REDIS_PASSWORD": "x"}}),
+    "no volume, and the variable of Laravel": Case({"volumes": [], "environment": {"REDIS_PASSWORD": "null"}}),
     "no capabilities": Case({"cap_drop": ["ALL"]}, uid=0),
 }
 

@@ -245,7 +245,8 @@ pub fn clean(mut command: Command) -> Command {
     for (name, _) in std::env::vars_os() {
         let is_given = command.get_envs().any(|(given, _)| given == name);
         if name.to_string_lossy().starts_with("KVORUM_")
-            || name.to_string_lossy().starts_with("AWS_") && !is_given
+            || ["AWS_", "REDIS_", "VALKEY_"].iter().any(|start| name.to_string_lossy().starts_with(start))
+                && !is_given
         {
             command.env_remove(name);
         }

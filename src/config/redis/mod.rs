@@ -8,6 +8,7 @@
 
 mod access;
 mod directives;
+mod other_images;
 mod output_limits;
 mod server;
 mod table;

@@ -7,6 +7,7 @@ use std::path::PathBuf;
 
 use super::access::{closes_default_user, read_declared_users, read_renames};
 use super::directives::Directives;
+use super::other_images::{check_other_data, ignored_password};
 use super::values::{LOG_LEVELS, Values, parse_save_points};
 use crate::auth::Hidden;
 use crate::commands::renames::Renames;
@@ -40,6 +41,8 @@ const FOLLOWS_FLAGS: &str = "redis-server follows its own flags: remove `cluster
 #[derive(Clone, Default)]
 pub(crate) struct RedisServer {
     pub(crate) password: Option<Hidden<String>>,
+    /// A variable with a password that the server does not read.
+    pub(crate) ignored_password: Option<String>,
     pub(crate) users: DeclaredUsers,
     pub(crate) acl_file: Option<PathBuf>,
     pub(crate) config_file: Option<PathBuf>,
@@ -111,6 +114,7 @@ impl RedisServer {
         let mut server = RedisServer {
             dir: dir.map_err(|error| given.invalid("dir", &error.to_string()))?,
             password: given.text("requirepass").filter(|text| !text.is_empty()).map(Hidden::from),
+            ignored_password: ignored_password(&given, sources),
             is_protected: given
                 .switch("protected-mode")?
                 .map_or_else(|| switch(sources, PROTECTED_MODE, true), Ok)?,
@@ -122,6 +126,7 @@ impl RedisServer {
             start_from: start_from(sources)?,
             ..RedisServer::default()
         };
+        check_other_data(&given, &server.dir, disk)?;
         server.values.set("protected-mode", if server.is_protected { "yes" } else { "no" });
         server.acl_file = server.path(&given, "aclfile");
         server.users = read_declared_users(&given, server.acl_file.as_deref(), disk)?;

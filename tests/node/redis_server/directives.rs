@@ -194,11 +194,8 @@ fn readiness_is_announced() {
 #[test]
 fn surprises_are_warnings() {
     let mut server = Server::new();
-    server.set("REDIS_PASSWORD", "secret");
     server.start(&["--databases 32", "--syslog-enabled yes", "--save 60"]).check(&[("SELECT 16", "-ERR")]);
-    for text in ["16 databases", "nothing goes to syslog", "pairs of seconds", "REDIS_PASSWORD is set"] {
+    for text in ["16 databases", "nothing goes to syslog", "pairs of seconds"] {
         server.assert_logged(text);
     }
-    server.start(&["--user default on >secret ~* +@all"]);
-    assert!(!server.log().contains("REDIS_PASSWORD"));
 }

@@ -14,6 +14,7 @@ mod flags;
 mod histories;
 mod loading;
 mod narrowed;
+mod other_images;
 mod outdated;
 mod reload;
 mod replies;
