@@ -14,7 +14,8 @@ x-node: &node
   extends: {file: ../services.yaml, service: base-node}
   image: ${KVORUM_REDIS_IMAGE:-kvorum:redis}
   entrypoint: [bash, /etc/start-node]
-  command: redis-server ${REDIS_FLAGS:-}
+  # The command stays in the arguments of the init process, so the flags are in a variable: they may hold passwords.
+  command: redis-server
   networks:
     default:
       aliases: [kvorum]
@@ -23,6 +24,7 @@ x-node: &node
   env_file: [./defaults.env, *bucket-variables]
   environment:
     REDIS_PASSWORD: ${REDIS_PASSWORD?set it to the password of the clients, or to an empty value for none}
+    REDIS_FLAGS: ${REDIS_FLAGS:-}
     REDIS_VOLUME: ${REDIS_VOLUME:?set it to the volume of the single container}
     KVORUM_CLUSTER__SECRET_FILE: /cluster/secret
     KVORUM_PROXY_PROTOCOL_FROM: redis

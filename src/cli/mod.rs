@@ -36,6 +36,7 @@ mod commands;
 mod exit;
 mod import;
 mod key;
+mod process_list;
 mod run;
 mod terminal;
 mod time;

@@ -13,6 +13,7 @@ use super::commands::{
     many, node, redis_server, secret, serve, settings, shard, undo, watch,
 };
 use super::exit::{Exit, Failure};
+use super::process_list::hide_secrets;
 use super::terminal::output;
 use super::{bench, import};
 use crate::config::is_redis_argument;
@@ -23,6 +24,7 @@ use crate::text::{trim, trim_path};
 #[expect(clippy::print_stderr, reason = "this is where the program says why it failed")]
 pub fn run() -> Exit {
     let line = redis_server::command_line();
+    hide_secrets(&line);
     if line.get(1).and_then(|first| first.to_str()).is_some_and(is_redis_argument) {
         output::notice("the flags and the configuration file of Redis follow `kvorum redis-server`");
         return Exit::Usage;

@@ -41,7 +41,7 @@ pub(crate) use open_files::{Listeners, fit_listeners};
 pub use origin::Origin;
 pub(crate) use redis::{
     RedisPaths, RedisServer, SavePoint, StartFrom, Values as RedisValues, closes_default_user,
-    is_redis_argument, read_acl_file, read_users,
+    is_redis_argument, is_secret_directive, read_acl_file, read_users,
 };
 pub(crate) use settings::Config;
 pub(crate) use settings_file::SettingsFile;

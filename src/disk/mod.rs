@@ -32,7 +32,7 @@ pub use ballast::Ballast;
 pub use contract::{Disk, File, Lock, LockError, Space};
 pub(crate) use contract::{is_full, is_lack_of_files};
 pub use faulty::{Fault, Faulty, Operation};
-pub(crate) use process::{PidFile, append_to};
+pub(crate) use process::{PidFile, append_to, erase_last_arguments};
 pub(crate) use read_only::ReadOnly;
 pub use real::Real;
 pub(crate) use real::{is_tmpfs, parent};

@@ -40,6 +40,13 @@ def mounts(service):
     return {one["target"]: one["source"] for one in service.get("volumes", [])}
 
 
+def check_flags_stay_out_of_the_command():
+    """Goal: the init process of a node shows its command to every user of the host, so that has no password."""
+    node = included("REDIS_FLAGS='--masterauth my-secret'")["kvorum-1"]
+    assert node["command"] == ["redis-server"]
+    assert node["environment"]["REDIS_FLAGS"] == "--masterauth my-secret"
+
+
 def check_same_variables():
     """Goal: both files give a node the same settings. No limit or policy overrides the flags of Redis."""
     shared = [f"KVORUM_{name}" for name in ("BACKUP", "UNDO", "EVICTION", "REDELIVER", "CLUSTER__RESTORE_FROM")]
@@ -140,6 +147,7 @@ def check_paths_of_metrics():
 CHECKS = [
     check_paths_of_metrics,
     check_same_variables,
+    check_flags_stay_out_of_the_command,
     check_own_env_file,
     check_bucket_directory,
     check_missing_keys,

@@ -11,6 +11,9 @@ const TRANSLATED: &str = "aclfile appenddirname appendfilename appendfsync appen
 /// Each of their lines counts.
 const REPEATED: &str = "client-output-buffer-limit rename-command save user";
 
+/// Their values are secret. The new name of a command guards it as a password does.
+const SECRET: &str = "requirepass masterauth primaryauth *-pass user rename-command hash-seed";
+
 /// They tune parts that Kvorum does not have. None restricts access or places data.
 const TUNING: &str = "*-max-intset-entries *-max-listpack-* *-max-ziplist-* *[-_]cpulist acllog-max-len active-* \
     activedefrag activerehashing always-show-logo aof-* array-* auto-aof-* availability-zone bind-source-addr \
@@ -180,4 +183,11 @@ pub(crate) fn is_redis_argument(argument: &str) -> bool {
         Some(name) => treatment(name, "") != Treatment::Unknown,
         None => argument.ends_with(".conf") && !argument.starts_with('-'),
     }
+}
+
+/// Whether an argument is the flag of a directive with a secret value. The value may be in the same argument.
+pub(crate) fn is_secret_directive(argument: &str) -> bool {
+    let Some(flag) = argument.strip_prefix("--") else { return false };
+    let mut words = flag.split(|letter: char| letter.is_whitespace() || "=\"'".contains(letter));
+    words.find(|word| !word.is_empty()).is_some_and(|name| is_listed(SECRET, &name.to_ascii_lowercase()))
 }

@@ -12,6 +12,7 @@ pub(crate) mod import;
 mod local_administration;
 mod maintenance;
 mod many;
+mod process_list;
 mod runbook;
 mod terminal;
 mod typed_input;

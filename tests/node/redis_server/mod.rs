@@ -16,6 +16,7 @@ mod loading;
 mod narrowed;
 mod other_images;
 mod outdated;
+mod process_list;
 mod reload;
 mod replies;
 mod scripts;
