@@ -51,7 +51,7 @@ pub(crate) fn check(loaded: &Loaded) -> Result<(), Rejection> {
     }
     if let Some(directory) = &config.auth.users_dir {
         let read = read_users(&Real, directory)
-            .and_then(|users| users.into_values().try_for_each(|user| user.map(drop)));
+            .and_then(|files| files.users.into_values().try_for_each(|user| user.map(drop)));
         read.map_err(|reason| ("auth.users_dir", reason))?;
     }
     if let Some(path) = &config.cluster.settings_file {

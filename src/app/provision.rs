@@ -3,30 +3,23 @@
 //! Every member does this, and writes only differences. It applies a declaration at its start and after a change of the
 //! files, so members whose files differ for a while do not keep undoing each other.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::path::{Path, PathBuf};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::time::sleep;
 
 use super::first_admin::FirstAdmin;
-use super::follow::Followed;
+use super::follow::{Followed, FollowedUsers};
 use super::notes::Flags;
 use super::open::Opened;
 use super::retry::{await_quorum, settle};
 use super::setup::Setup;
 use super::store_changes::StoreChanges;
-use crate::boxed::spawn_blocking;
-use crate::config::read_users;
-use crate::disk::Real;
 use crate::model::{Principal, RegistryChange};
 use crate::service::{Consistency, Error, Gate, Kv};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
-
-/// The ACL rules of a user.
-type Rules = Vec<Vec<u8>>;
 
 pub(super) struct Provision {
     admin: Option<FirstAdmin>,
@@ -36,8 +29,7 @@ pub(super) struct Provision {
     /// The settings of a new cluster. The cluster of a `redis-server` is older: it begins as a single server.
     seeds: Vec<RegistryChange>,
     followed: Option<Followed>,
-    users_dir: Option<PathBuf>,
-    applied: BTreeMap<String, Rules>,
+    users: Option<FollowedUsers>,
     errors: BTreeSet<String>,
     /// Whether an invalid declaration keeps the node unready. It must not take a running cluster down.
     is_new: bool,
@@ -65,8 +57,7 @@ impl Provision {
             store,
             seeds: if config.peer.listen.is_some() { config.registry.clone() } else { Vec::new() },
             followed,
-            users_dir: config.auth.users_dir.clone(),
-            applied: BTreeMap::new(),
+            users: FollowedUsers::new(&opened.setup),
             errors: BTreeSet::new(),
             is_new,
         }
@@ -100,13 +91,8 @@ impl Provision {
         if let Some(followed) = &mut self.followed {
             followed.apply(kv).await;
         }
-        if let Some(directory) = self.users_dir.clone() {
-            errors.extend(
-                self.declare_users(kv, &directory)
-                    .await
-                    .into_iter()
-                    .map(|error| format!("auth.users_dir: {error}")),
-            );
+        if let Some(users) = &mut self.users {
+            errors.extend(users.apply(kv).await.into_iter().map(|error| format!("auth.users_dir: {error}")));
         }
         for error in errors.difference(&self.errors) {
             tracing::error!(error, "cannot store a user or a setting of the configuration");
@@ -122,7 +108,7 @@ impl Provision {
         let follow = async {
             while let Ok(kv) = gate.kv() {
                 self.apply(&gate, kv).await;
-                if self.users_dir.is_none() && self.followed.is_none() && self.errors.is_empty() {
+                if self.users.is_none() && self.followed.is_none() && self.errors.is_empty() {
                     break;
                 }
                 sleep(POLL_INTERVAL).await;
@@ -148,28 +134,6 @@ impl Provision {
         }
         Ok(())
     }
-
-    /// Returns the errors. An invalid user does not hold up the others.
-    async fn declare_users(&mut self, kv: &Kv, directory: &Path) -> Vec<String> {
-        let users = match read_users_dir(directory).await {
-            Ok(users) => users,
-            Err(error) => return vec![error],
-        };
-        self.applied.retain(|name, _| users.contains_key(name));
-        let mut errors = Vec::new();
-        for (name, rules) in users {
-            match rules {
-                Ok(rules) if self.applied.get(&name) == Some(&rules) => {}
-                Ok(rules) => match settle(|| declare_user(kv, directory, &name, &rules)).await {
-                    Ok(true) => _ = self.applied.insert(name, rules),
-                    Ok(false) => {}
-                    Err(error) => errors.push(format!("{name}.acl: {error}")),
-                },
-                Err(error) => errors.push(error),
-            }
-        }
-        errors
-    }
 }
 
 /// Reads the `aclfile` again once there is a quorum, because other members may have loaded a newer one during the wait.
@@ -177,18 +141,4 @@ async fn store_configured_users(kv: &Kv) -> Result<(), Error> {
     kv.access.settle(&Principal::Node, Consistency::Linearizable).await?;
     let redis = kv.redis.as_ref().filter(|_| kv.members.peer_addresses().len() > 1);
     kv.accounts.prepare_configured_users(redis.and_then(|redis| redis.read_users()).transpose()?).await
-}
-
-/// Returns false, and stores nothing, if the user's file has changed during the wait for a quorum.
-async fn declare_user(kv: &Kv, directory: &Path, name: &str, rules: &Rules) -> Result<bool, Error> {
-    kv.access.settle(&Principal::Node, Consistency::Linearizable).await?;
-    if read_users_dir(directory).await.is_ok_and(|users| users.get(name) != Some(&Ok(rules.clone()))) {
-        return Ok(false);
-    }
-    kv.accounts.declare_user(name, rules).await.map(|()| true)
-}
-
-async fn read_users_dir(directory: &Path) -> Result<BTreeMap<String, Result<Rules, String>>, String> {
-    let directory = directory.to_owned();
-    spawn_blocking(move || read_users(&Real, &directory)).await.unwrap_or_else(|panic| Err(panic.to_string()))
 }

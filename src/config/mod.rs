@@ -40,7 +40,7 @@ pub use open_files::raise as raise_open_files;
 pub(crate) use open_files::{Listeners, fit_listeners};
 pub use origin::Origin;
 pub(crate) use redis::{
-    RedisPaths, RedisServer, SavePoint, StartFrom, Values as RedisValues, closes_default_user,
+    RedisPaths, RedisServer, SavePoint, StartFrom, UserFiles, Values as RedisValues, closes_default_user,
     is_redis_argument, is_secret_directive, read_acl_file, read_users,
 };
 pub(crate) use settings::Config;

@@ -3,6 +3,7 @@
 //! ```text
 //! data/flags.json   {format, flags}       the flags of `redis-server` or the followed files, as last applied
 //! data/store.json   {format, flags}       the values `store.*` of the configuration, as last applied
+//! data/users.json   {format, flags}       the ids of the users whose files in `auth.users_dir` the node has applied
 //! data/limit.json   {format, max_bytes}   the limit of the store, if it has ever differed from the configured one
 //! ```
 //!
@@ -22,11 +23,12 @@ use crate::disk::Disk;
 
 const LIMIT: &str = "limit.json";
 
-/// A record of the settings that a node has applied, by their source.
+/// A record of the settings or users that a node has applied, by their source.
 #[derive(Clone, Copy)]
 pub(crate) enum Applied {
     Flags,
     Store,
+    Users,
 }
 
 impl Applied {
@@ -34,6 +36,7 @@ impl Applied {
         match self {
             Applied::Flags => "flags.json",
             Applied::Store => "store.json",
+            Applied::Users => "users.json",
         }
     }
 }

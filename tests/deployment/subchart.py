@@ -62,6 +62,33 @@ def check_user_secret():
     assert name not in render(merged(SOUND, {"auth": {"users": {"my_app": {"existingSecret": "own"}}}}))
 
 
+def user_files(values):
+    """The names in the directory that a node reads its users from, or None if the chart mounts none."""
+    objects = render(merged(SOUND, values))
+    pod = objects["StatefulSet", "kvorum"]["spec"]["template"]["spec"]
+    directories = [one["value"] for one in pod["containers"][0]["env"] if one["name"] == "KVORUM_USERS_DIR"]
+    mounted = [one["name"] for one in pod["containers"][0]["volumeMounts"] if one["mountPath"] in directories]
+    if not mounted:
+        assert ("ConfigMap", "kvorum-users") not in objects and "/secrets/users" not in directories
+        return None
+    (volume,) = (one for one in pod["volumes"] if one["name"] in mounted)
+    files = set()
+    for ((kind, source),) in map(dict.items, volume["projected"]["sources"]):
+        for item in source["items"]:
+            assert kind == "secret" or item["key"] in objects["ConfigMap", source["name"]]["data"]
+            files.add(item["path"])
+    return files
+
+
+def check_users_directory():
+    """Goal: the directory is not empty without users, so the nodes turn the last one off too."""
+    assert user_files({}) == {"README"}
+    assert user_files({"auth": {"users": {"app": {"password": "a"}}}}) == {"README", "app.acl", "app.password"}
+    assert user_files({"auth": {"enabled": False}}) is None
+    assert user_files({"config": {"auth": {"users_dir": "/own"}}}) is None
+    assert user_files({"extraEnv": [{"name": "KVORUM_USERS_DIR", "value": "/own"}]}) is None
+
+
 def classes(objects):
     (data,) = objects["StatefulSet", "kvorum"]["spec"]["volumeClaimTemplates"]
     return [
@@ -109,5 +136,6 @@ def check_openshift():
 
 if __name__ == "__main__":
     check_openshift()
+    check_users_directory()
     for check in (check_templated_names, check_credentials, check_user_secret, check_storage_class, check_small_pod):
         check()

@@ -169,6 +169,13 @@ def test_a_password_replaces_a_generated_one(shop):
     eventually("the password", lambda: send(shop, "GET key:0", ":from-the-values") == "key:0")
 
 
+def test_a_removed_user_cannot_log_in(shop):
+    assert send(shop, "GET key:0", "reports:third-password") == "key:0"
+    deploy(shop, kvorum={"auth": {"users": {"reports": None}}})
+    eventually("the removal", lambda: send(shop, "GET key:0", "reports:third-password") == "AuthenticationError")
+    assert send(shop, "GET key:0", ":from-the-values") == "key:0"
+
+
 def test_the_cleanup_spares_a_neighbour(shop, manual):
     """Goal: the commands of the notes delete the nodes' claims, and not that of the application's database."""
     labels = {"name": "postgresql", "instance": "shop", "component": "primary"}

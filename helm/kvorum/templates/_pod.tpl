@@ -79,7 +79,7 @@ for as long.
 {{- $alive := dict "httpGet" (dict "path" "/healthz" "port" "ops") -}}
 {{- $restart := dict "terminationGracePeriodSeconds" (add $stopSeconds $root.Values.lifecycle.waitSeconds | min $grace) -}}
 {{- $hasAdmin := and $root.Values.auth.enabled (not $root.Shard) -}}
-{{- $hasUsers := and $hasAdmin $root.Values.auth.users -}}
+{{- $hasUsers := and $hasAdmin (include "kvorum.declaresUsers" $root) -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:

@@ -132,14 +132,24 @@ data: {{ toJson $data }}
 {{- end }}
 {{- end }}
 
+{{/* Whether the nodes follow `auth.users`, even if it is empty. They do unless the values name a directory of their own. */}}
+{{- define "kvorum.declaresUsers" -}}
+{{- $hasOwn := dig "auth" "users_dir" "" (.Values.config | default dict) -}}
+{{- range .Values.extraEnv -}}
+{{- if has .name (list "KVORUM_USERS_DIR" "KVORUM_AUTH__USERS_DIR") }}{{ $hasOwn = true }}{{ end -}}
+{{- end -}}
+{{- if and .Values.auth.enabled (or .Values.auth.users (not $hasOwn)) }}true{{ end -}}
+{{- end -}}
+
 {{- define "kvorum.users" }}
-{{- with .Values.auth.users }}
+{{- if include "kvorum.declaresUsers" . }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: {{ include "kvorum.fullname" $ }}-users
+  name: {{ include "kvorum.fullname" . }}-users
 data:
-  {{- range $name, $user := . }}
+  README: An empty directory turns no user off, so this file stays when the last user is removed.
+  {{- range $name, $user := .Values.auth.users }}
   {{ $name }}.acl: {{ $user.rules | default "on ~* &* +@all -@admin" | toJson }}
   {{- end }}
 {{- end }}
@@ -150,6 +160,7 @@ data:
 {{- $sources := include "kvorum.credentialSources" . | fromJson -}}
 defaultMode: 288
 sources:
+  - configMap: {name: {{ include "kvorum.fullname" . }}-users, items: [{key: README, path: README}]}
   {{- range $name, $_ := .Values.auth.users }}
   {{- $password := get $sources (print "user-" $name) }}
   - configMap: {name: {{ include "kvorum.fullname" $ }}-users, items: [{key: {{ $name }}.acl, path: {{ $name }}.acl}]}

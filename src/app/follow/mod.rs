@@ -6,5 +6,7 @@
 mod files;
 mod password;
 mod settings;
+mod users;
 
 pub(super) use files::Followed;
+pub(super) use users::FollowedUsers;

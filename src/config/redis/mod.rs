@@ -18,5 +18,5 @@ mod values;
 pub(crate) use access::{closes_default_user, read_acl_file};
 pub(crate) use server::{RedisPaths, RedisServer, StartFrom};
 pub(crate) use table::{is_redis_argument, is_secret_directive};
-pub(crate) use users::read_users;
+pub(crate) use users::{UserFiles, read_users};
 pub(crate) use values::{SavePoint, Values};

@@ -10,12 +10,27 @@ use crate::text;
 /// The rules for ACL SETUSER with the password, or the error of a file.
 type Declaration = Result<Vec<Vec<u8>>, String>;
 
-/// The declarations by user name. Hidden files, such as `..data` of Kubernetes, are skipped.
-pub(crate) fn read_users(disk: &dyn Disk, directory: &Path) -> Result<BTreeMap<String, Declaration>, String> {
-    let files = disk.read_dir(directory).map_err(|error| format!("{}: {error}", directory.display()))?;
-    let names =
-        files.iter().filter(|file| !file.starts_with('.')).filter_map(|file| file.strip_suffix(".acl"));
-    Ok(names.map(|name| (name.to_owned(), read_user(disk, directory, name))).collect())
+/// The content of the directory.
+pub(crate) struct UserFiles {
+    /// The declarations by the names of their files, without `.acl`.
+    pub(crate) users: BTreeMap<String, Declaration>,
+    is_empty: bool,
+}
+
+impl UserFiles {
+    /// Whether the files of a user are gone. An empty directory does not tell that, because its mount may have failed.
+    pub(crate) fn lacks(&self, name: &str) -> bool {
+        !self.is_empty && !self.users.keys().any(|known| known.eq_ignore_ascii_case(name))
+    }
+}
+
+/// Skips the entries that an empty volume has too: `lost+found`, and hidden ones such as `..data` of Kubernetes.
+pub(crate) fn read_users(disk: &dyn Disk, directory: &Path) -> Result<UserFiles, String> {
+    let mut files = disk.read_dir(directory).map_err(|error| format!("{}: {error}", directory.display()))?;
+    files.retain(|file| !file.starts_with('.') && file != "lost+found");
+    let names = files.iter().filter_map(|file| file.strip_suffix(".acl"));
+    let users = names.map(|name| (name.to_owned(), read_user(disk, directory, name))).collect();
+    Ok(UserFiles { users, is_empty: files.is_empty() })
 }
 
 fn read_user(disk: &dyn Disk, directory: &Path, name: &str) -> Declaration {

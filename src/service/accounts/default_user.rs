@@ -6,6 +6,7 @@
 use std::sync::atomic::Ordering::Relaxed;
 
 use super::login::Accounts;
+use super::withdrawn::without_mark;
 use crate::auth::{Hidden, Password};
 use crate::model::{AccountChange, PasswordHash, Permissions, Principal, User};
 use crate::service::access::{ConfiguredUsers, DeclaredUsers};
@@ -81,10 +82,11 @@ impl Accounts {
 
     /// The hash that a login as `user` has to match.
     pub(super) fn password_of(&self, user: &User) -> Option<PasswordHash> {
-        match self.access.configured.get() {
+        let hash = match self.access.configured.get() {
             Some(configured) => configured.password_of(user),
             None => user.password.clone().filter(|stored| !stored.is_placeholder()),
-        }
+        };
+        hash.map(without_mark)
     }
 
     /// Stores the user with the placeholder. Its browser sessions end, because the password may have changed.

@@ -27,6 +27,7 @@ mod identity;
 mod login;
 mod users;
 mod views;
+mod withdrawn;
 
 #[cfg(test)]
 mod tests;
