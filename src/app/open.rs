@@ -89,7 +89,7 @@ async fn open_redis(setup: &Setup, server: &RedisServer) -> Result<Opened, Error
     let may_restore = setup.config.restore_from.is_some() && prepared.seed.is_none();
     let opened = open_node(setup, prepared.seed.clone()).await;
     let (node, saver) = blocking(setup, move |_| Ok(start.finish(prepared, opened)?)).await?;
-    let redis = Some(Process::new(server.clone(), saver));
+    let redis = Some(Process::new(server.clone(), &setup.config, saver));
     Ok(Opened {
         node,
         is_new,

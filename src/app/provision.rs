@@ -46,6 +46,9 @@ impl Provision {
         }
         if let Some(redis) = redis {
             kv.accounts.configure_users(redis.password.clone(), redis.users.clone());
+            if redis.acl_file.is_some() {
+                kv.accounts.enable_acl_save();
+            }
         }
         let followed = Followed::new(opened);
         let store = StoreChanges::new(opened, kv);
@@ -140,5 +143,9 @@ impl Provision {
 async fn store_configured_users(kv: &Kv) -> Result<(), Error> {
     kv.access.settle(&Principal::Node, Consistency::Linearizable).await?;
     let redis = kv.redis.as_ref().filter(|_| kv.members.peer_addresses().len() > 1);
-    kv.accounts.prepare_configured_users(redis.and_then(|redis| redis.read_users()).transpose()?).await
+    let newer = redis.and_then(|redis| redis.read_users()).transpose()?;
+    if let Some(redis) = &kv.redis {
+        kv.accounts.mark_saved_users(&**redis).await?;
+    }
+    kv.accounts.prepare_configured_users(newer).await
 }

@@ -3,6 +3,8 @@
 //! One password has several encodings: keyboards send an umlaut as one code point (NFC) or two (NFD), and a file may
 //! start with a byte order mark. A stored hash cannot be normalised afterwards, so verification tries each encoding.
 
+use std::collections::BTreeSet;
+
 use argon2::password_hash::phc;
 use argon2::{Argon2, PasswordHasher, PasswordVerifier};
 use sha2::{Digest, Sha256};
@@ -70,6 +72,11 @@ impl Password {
     /// As [`Password::hash_in_memory`], for all passwords with these digests.
     pub(crate) fn any_of(digests: &[String]) -> PasswordHash {
         PasswordHash::in_memory(format!("{IN_MEMORY}{}", digests.join(" ")))
+    }
+
+    /// Undoes [`Password::any_of`]. `None` for a hash of another kind.
+    pub(crate) fn digests_in(hash: &PasswordHash) -> Option<BTreeSet<String>> {
+        Some(hash.as_str().strip_prefix(IN_MEMORY)?.split(' ').map(str::to_owned).collect())
     }
 
     /// As [`Password::hash`], if this is the hexadecimal SHA-256 of the password.

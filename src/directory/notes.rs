@@ -4,6 +4,7 @@
 //! data/flags.json   {format, flags}       the flags of `redis-server` or the followed files, as last applied
 //! data/store.json   {format, flags}       the values `store.*` of the configuration, as last applied
 //! data/users.json   {format, flags}       the ids of the users whose files in `auth.users_dir` the node has applied
+//! data/acl.json     {format, users}       the ids of the users that ACL SAVE has written since the last load
 //! data/limit.json   {format, max_bytes}   the limit of the store, if it has ever differed from the configured one
 //! ```
 //!
@@ -21,6 +22,7 @@ use super::error::OpenError;
 use super::identity::{Directory, FORMAT};
 use crate::disk::Disk;
 
+const ACL: &str = "acl.json";
 const LIMIT: &str = "limit.json";
 
 /// A record of the settings or users that a node has applied, by their source.
@@ -53,6 +55,12 @@ struct LimitFile {
     max_bytes: u64,
 }
 
+#[derive(Serialize, Deserialize)]
+struct AclFile {
+    format: u32,
+    users: Vec<u64>,
+}
+
 /// The notes of a data directory. All methods block.
 #[derive(Clone)]
 pub(crate) struct Notes(Directory);
@@ -77,6 +85,14 @@ impl Notes {
 
     pub(crate) fn save_max_bytes(&self, max_bytes: u64) -> io::Result<()> {
         self.0.try_write(LIMIT, &LimitFile { format: FORMAT, max_bytes })
+    }
+
+    pub(crate) fn saved_users(&self) -> Vec<u64> {
+        self.read::<AclFile>(ACL).map(|file| file.users).unwrap_or_default()
+    }
+
+    pub(crate) fn note_saved_users(&self, users: Vec<u64>) -> io::Result<()> {
+        self.0.try_write(ACL, &AclFile { format: FORMAT, users })
     }
 
     fn read<T: DeserializeOwned>(&self, name: &str) -> Option<T> {

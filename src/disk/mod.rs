@@ -38,5 +38,7 @@ pub use real::Real;
 pub(crate) use real::{is_tmpfs, parent};
 pub use replace::replace;
 pub(crate) use replace::{TEMPORARY, publish};
-pub(crate) use shared::{SharedDisk, create_shared, is_own_dir, is_writable, restrict_umask};
+pub(crate) use shared::{
+    SharedDisk, create_shared, is_own_dir, is_writable, replace_checked, restrict_umask,
+};
 pub(crate) use socket::{SocketName, connect_at, listen_at, listen_on};

@@ -4,7 +4,7 @@
 
 #![expect(clippy::disallowed_methods, reason = "the faulty double has no owners, modes or links")]
 
-use std::os::unix::fs::{MetadataExt, PermissionsExt, fchown};
+use std::os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt, PermissionsExt, fchown};
 use std::path::Path;
 use std::sync::{Arc, OnceLock};
 use std::{fs, io};
@@ -14,6 +14,7 @@ use rustix::process::{geteuid, umask};
 
 use super::contract::{Disk, File};
 use super::real::{Handle, Real, parent};
+use super::replace::TEMPORARY;
 
 /// The umask with which the process has started, once it has another.
 static INHERITED_UMASK: OnceLock<Mode> = OnceLock::new();
@@ -75,6 +76,41 @@ pub(crate) fn create_shared(path: &Path) -> io::Result<Arc<dyn File>> {
     let file = fs::File::create_new(path)?;
     share(&file, path, 0o666);
     Ok(Arc::new(Handle(file)))
+}
+
+/// Replaces a user's file atomically and durably, if `check` accepts the complete new file. A link keeps leading to the
+/// file, and the file keeps its mode and, where possible, its owner. For one writer at a time.
+pub(crate) fn replace_checked<T>(
+    path: &Path,
+    bytes: &[u8],
+    check: impl FnOnce(&Path) -> io::Result<T>,
+) -> io::Result<T> {
+    let path = fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
+    let old = fs::metadata(&path).ok();
+    if old.as_ref().is_some_and(|old| old.permissions().readonly() || !old.is_file()) {
+        return Err(io::Error::new(
+            io::ErrorKind::PermissionDenied,
+            "the file is read-only, or no regular file",
+        ));
+    }
+    let mut temporary = path.clone().into_os_string();
+    temporary.push(TEMPORARY);
+    let temporary = Path::new(&temporary);
+    let replace = || {
+        _ = fs::remove_file(temporary);
+        let file = fs::File::options().write(true).create_new(true).mode(0o600).open(temporary)?;
+        if let Some(old) = &old {
+            _ = fchown(&file, Some(old.uid()), Some(old.gid()))
+                .or_else(|_| fchown(&file, None, Some(old.gid())));
+            _ = file.set_permissions(old.permissions());
+        }
+        file.write_all_at(bytes, 0)?;
+        file.sync_all()?;
+        let checked = check(temporary)?;
+        fs::rename(temporary, &path)?;
+        Real.sync_dir(parent(&path)).map(|()| checked)
+    };
+    replace().inspect_err(|_| _ = fs::remove_file(temporary))
 }
 
 /// Errors do not count, because some file systems have neither modes nor owners.

@@ -9,6 +9,7 @@ use futures_util::future::BoxFuture;
 use super::access::DeclaredUsers;
 use super::client_options::ClientOptions;
 use super::error::Error;
+use crate::model::UserId;
 use crate::raft::Saves;
 
 /// The two forms in which Redis stores its data.
@@ -61,4 +62,16 @@ pub(crate) trait RedisProcess: Send + Sync {
 
     /// Reads the `aclfile`. `None` if there is none.
     fn read_users(&self) -> Option<Result<DeclaredUsers, Error>>;
+
+    /// The `aclfile`, or the reason why this server writes none.
+    fn writable_acl_file(&self) -> Result<&Path, String>;
+
+    /// Replaces the `aclfile` atomically, if the text loads. Returns the users that it declares. Blocks.
+    fn write_acl_file(&self, text: &str) -> Result<DeclaredUsers, String>;
+
+    /// The users of the last [`RedisProcess::note_saved_users`], also after a restart. Blocks.
+    fn saved_users(&self) -> Vec<UserId>;
+
+    /// Blocks.
+    fn note_saved_users(&self, users: &[UserId]) -> Result<(), String>;
 }

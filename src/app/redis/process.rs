@@ -1,5 +1,6 @@
 //! [`Process`]: follows the directives of a running `redis-server`: its save points, CONFIG SET, and its stop.
 
+use std::io;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,8 +12,10 @@ use tokio::sync::{Notify, oneshot};
 
 use super::ready::notify;
 use crate::clock::ticks;
-use crate::config::{self, RedisServer, RedisValues, SavePoint, closes_default_user, read_acl_file};
-use crate::disk::Real;
+use crate::config::{self, Config, RedisServer, RedisValues, SavePoint, closes_default_user, read_acl_file};
+use crate::directory::Notes;
+use crate::disk::{Real, replace_checked};
+use crate::model::UserId;
 use crate::raft::Saves;
 use crate::redis_files::Saver;
 use crate::service::{ClientOptions, DeclaredUsers, Error, RedisFile, RedisProcess, Shutdown};
@@ -25,20 +28,31 @@ const REWRITE_POINT: SavePoint = SavePoint { after: Duration::from_secs(3_600), 
 
 const OPEN_HTTP: &str = "protected mode needs a password while other machines can reach `http.listen`";
 
+const NO_ACL_FILE: &str =
+    "there is no `aclfile`; the users are stored with the data, but Redis would lack them";
+
+/// The other members would delete the users that only this member's file has.
+const HAS_PEERS: &str =
+    "a member of a cluster does not write its `aclfile`: edit the file of each member, and run ACL LOAD";
+
 pub(crate) struct Process {
     server: RedisServer,
     saver: Arc<Saver>,
+    notes: Notes,
+    has_peer_listener: bool,
     values: Mutex<RedisValues>,
     shutdown: Mutex<Option<Shutdown>>,
     shutdown_requested: Notify,
 }
 
 impl Process {
-    pub(crate) fn new(server: RedisServer, saver: Arc<Saver>) -> Arc<Process> {
+    pub(crate) fn new(server: RedisServer, config: &Config, saver: Arc<Saver>) -> Arc<Process> {
         let values = Mutex::new(server.values.clone());
         Arc::new(Process {
             server,
             saver,
+            notes: Notes::new(Arc::new(Real), &config.data_dir),
+            has_peer_listener: config.peer.listen.is_some(),
             values,
             shutdown: Mutex::default(),
             shutdown_requested: Notify::new(),
@@ -209,5 +223,30 @@ impl RedisProcess for Process {
             read => read.map_err(|error| error.to_string()),
         };
         Some(users.map_err(Error::InvalidArgument))
+    }
+
+    fn writable_acl_file(&self) -> Result<&Path, String> {
+        let path = self.server.acl_file.as_deref().ok_or(NO_ACL_FILE)?;
+        if self.has_peer_listener || self.saver.has_peers() { Err(HAS_PEERS.to_owned()) } else { Ok(path) }
+    }
+
+    fn write_acl_file(&self, text: &str) -> Result<DeclaredUsers, String> {
+        let path = self.writable_acl_file()?;
+        let load = |new: &Path| {
+            read_acl_file(new, &Real).map_err(|error| match error {
+                config::Error::Unreadable { source, .. } => source,
+                error => io::Error::other(error),
+            })
+        };
+        replace_checked(path, text.as_bytes(), load).map_err(|error| format!("{}: {error}", path.display()))
+    }
+
+    fn saved_users(&self) -> Vec<UserId> {
+        self.notes.saved_users().into_iter().map(UserId).collect()
+    }
+
+    fn note_saved_users(&self, users: &[UserId]) -> Result<(), String> {
+        let noted = self.notes.note_saved_users(users.iter().map(|user| user.0).collect());
+        noted.map_err(|error| format!("cannot write to the data directory: {error}"))
     }
 }

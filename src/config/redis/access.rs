@@ -73,7 +73,8 @@ fn parse_users<'a>(lines: impl Iterator<Item = &'a Line>) -> Result<DeclaredUser
             return Err(line.invalid("expected a name"));
         };
         let name = UserName::new(name).map_err(|error| line.invalid(&error.to_string()))?;
-        let user = DeclaredUser::parse(rules).map_err(|reason| line.invalid(&reason))?;
+        let mut user = DeclaredUser::parse(rules).map_err(|reason| line.invalid(&reason))?;
+        user.words = line.values.clone();
         if users.insert(name, user).is_some() {
             return Err(line.invalid("an earlier line has this user, perhaps in another case"));
         }

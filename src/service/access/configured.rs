@@ -29,6 +29,8 @@ pub(crate) struct DeclaredUser {
     /// The SHA-256 of each password.
     pub(in crate::service) digests: Hidden<Vec<String>>,
     pub(in crate::service) is_nopass: bool,
+    /// The name and the rules as the line has them, for ACL SAVE.
+    pub(crate) words: Hidden<Vec<String>>,
 }
 
 pub(in crate::service) struct ConfiguredUsers {

@@ -75,18 +75,32 @@ impl<'a> Given<'a> {
 
     pub(super) async fn hash(self, logins: &Logins) -> Result<PasswordHash, Error> {
         let password = Password::unchecked(self.text.into());
-        logins
-            .passwords
-            .work(move || if self.is_digest { password.hash_as_digest() } else { password.hash() })
-            .await
+        let hash = move || if self.is_digest { password.hash_as_digest() } else { password.hash() };
+        logins.passwords.work(hash).await.inspect(|hash| self.note_digest(hash, logins))
     }
 
     /// Compares without throttling. Not for logins.
     pub(super) async fn matches(self, stored: Option<&PasswordHash>, logins: &Logins) -> Result<bool, Error> {
-        let Some(stored) = stored.cloned() else { return Ok(false) };
+        let Some(stored) = stored else { return Ok(false) };
+        let kept = stored.clone();
         let password = Password::unchecked(self.text.into());
         let compare =
-            move || if self.is_digest { password.is_digest_in(&stored) } else { password.is(Some(&stored)) };
-        logins.passwords.work(compare).await
+            move || if self.is_digest { password.is_digest_in(&kept) } else { password.is(Some(&kept)) };
+        let is_same = logins.passwords.work(compare).await?;
+        if is_same {
+            self.note_digest(stored, logins);
+        }
+        Ok(is_same)
+    }
+
+    /// The hexadecimal SHA-256 of the password.
+    fn digest(self) -> String {
+        if self.is_digest { self.text.to_owned() } else { Password::unchecked(self.text.into()).digest() }
+    }
+
+    fn note_digest(self, hash: &PasswordHash, logins: &Logins) {
+        if let Some(memory) = logins.acl_memory.get() {
+            memory.note_digest(hash, self.digest());
+        }
     }
 }

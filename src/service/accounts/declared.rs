@@ -16,7 +16,7 @@ use crate::service::access::{DeclaredUser, DeclaredUsers};
 use crate::service::error::Error;
 
 /// Accounts need one admin without restrictions. If the directives leave none, it is this user, who has no password.
-const SPARE_ADMIN: &str = "kvorum-internal";
+pub(super) const SPARE_ADMIN: &str = "kvorum-internal";
 
 /// A user as the accounts should have it.
 struct Wanted {
@@ -29,7 +29,7 @@ impl DeclaredUser {
     /// The error names a rule by its position, because a mistyped one may be a password.
     pub(crate) fn parse(rules: &[String]) -> Result<DeclaredUser, String> {
         let mut rights = AclUser::default();
-        let mut user = DeclaredUser { forms: rights.forms()?, digests: Hidden::default(), is_nopass: false };
+        let mut user = DeclaredUser { forms: rights.forms()?, digests: Hidden::default(), is_nopass: false, words: Hidden::default() };
         for (rule, number) in rules.iter().zip(1..) {
             user.apply(rule, &mut rights).map_err(|reason| format!("rule {number}: {reason}"))?;
         }
@@ -95,19 +95,6 @@ impl Accounts {
             self.change_accounts(&Principal::Node.into(), logouts).await?;
         }
         Ok(())
-    }
-
-    /// Whether the next start would undo a change of a declared user.
-    pub(crate) async fn differs_from_declared_users(&self) -> Result<bool, Error> {
-        let declared = self.access.configured.get().map(|configured| configured.read().declared.clone());
-        let Some(declared) = declared.filter(|declared| !declared.is_empty()) else { return Ok(false) };
-        let level = self.shards.common_level(self.config.deadline()).await?;
-        self.look_at_accounts(|accounts, _| {
-            Ok(Wanted::of(accounts, &declared, level)?
-                .into_iter()
-                .any(|wanted| !wanted.changes(accounts).is_empty()))
-        })
-        .await
     }
 
     /// The user of this name, if a Redis client needs no password for it.

@@ -15,6 +15,7 @@
 //! own audit trail.
 
 mod acl;
+mod acl_file;
 mod acl_passwords;
 mod acl_permissions;
 mod acl_rules;

@@ -3,11 +3,12 @@
 use std::collections::HashSet;
 use std::hash::{BuildHasher, Hash, RandomState};
 use std::net::IpAddr;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
 
 use parking_lot::Mutex;
 
+use super::acl_memory::AclMemory;
 use super::attempts::Attempts;
 use super::passwords::Passwords;
 use super::recent::Recent;
@@ -45,6 +46,10 @@ pub(crate) struct Logins {
     pub(crate) awaits_admin: AtomicBool,
     /// The same for the user of `requirepass`.
     pub(crate) awaits_default_user: AtomicBool,
+    /// Present if there is an `aclfile`.
+    pub(crate) acl_memory: OnceLock<AclMemory>,
+    /// ACL SAVE and ACL LOAD take turns.
+    pub(crate) acl_file_lock: Arc<tokio::sync::Mutex<()>>,
 }
 
 impl Logins {

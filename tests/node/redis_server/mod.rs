@@ -1,6 +1,7 @@
 //! The program under the name `redis-server`.
 
 mod access;
+mod acl_save;
 mod announce;
 mod archives;
 mod bundle;

@@ -46,17 +46,12 @@ fn users_follow_the_acl_file() {
     let mut admin = server.start(&["--aclfile users.acl"]);
     let mut ann = server.connect();
     ann.check(&[("AUTH ann it's", "OK"), ("GET k", "nil")]);
-    admin.check(&[("ACL SETUSER own on >o ~* +get", "OK"), ("ACL SAVE", "OK")]);
-    server.assert_logged("does not write the aclfile");
+    admin.check(&[("ACL SETUSER own on >o ~* +get", "OK")]);
     fs::write(&file, "user bob on >b ~* +gett").unwrap();
     assert!(admin.call("ACL LOAD").contains("users.acl:1"));
     ann.check(&[("GET k", "nil")]);
     fs::write(&file, "user bob on >b ~* +get").unwrap();
-    admin.check(&[
-        ("ACL LOAD", "OK"),
-        ("ACL SETUSER bob >new", "OK"),
-        ("ACL SAVE", "-ERR a user of the configuration"),
-    ]);
+    admin.check(&[("ACL LOAD", "OK"), ("ACL SETUSER bob >new", "OK")]);
     ann.check(&[("GET k", "-NOAUTH"), ("AUTH bob new", "OK")]);
     fs::write(&file, "").unwrap();
     server.start(&["--aclfile users.acl"]).check(&[

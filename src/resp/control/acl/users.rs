@@ -7,9 +7,6 @@ use crate::resp::control::connection::ok;
 use crate::resp::session::{DEFAULT_USER, Session};
 use crate::service::{AclUser, Error, Kv};
 
-const NOT_SAVED: Failure = Failure::of(
-    "ERR a user of the configuration has changed, and the next start undoes that. Kvorum does not write the file: edit it",
-);
 
 const NO_FILE: Failure =
     Failure::of("ERR there is no ACL file: users are stored in the Raft log, and ACL SETUSER changes them");
@@ -24,6 +21,7 @@ pub(crate) async fn set(
     let (kv, caller) = (session.shared.gate.kv()?, session.caller());
     // Boxed, so that the future of every other command stays small.
     let login = boxed(kv.accounts.set_user(&caller, &name, &rules)).await?;
+    kv.accounts.note_rules(&name, &rules);
     if let Some(principal) = login {
         session.log_in(principal);
     }
@@ -45,20 +43,19 @@ pub(crate) async fn remove(
 
 pub(crate) async fn load(session: &Session, output: &mut Output) -> Result<(), Failure> {
     let kv = session.shared.gate.kv()?;
-    let users = kv.redis.as_ref().and_then(|redis| redis.read_users()).ok_or(NO_FILE)??;
-    kv.audit.as_admin(&session.caller(), "user-load", "", kv.accounts.store_declared_users(users)).await?;
-    ok(output)
+    let redis = kv.redis.as_deref().ok_or(NO_FILE)?;
+    let caller = session.caller();
+    let has_file =
+        boxed(kv.audit.as_admin(&caller, "user-load", "", kv.accounts.load_acl_file(redis))).await?;
+    if has_file { ok(output) } else { Err(NO_FILE) }
 }
 
+/// A node that is no `redis-server` has nothing to save, because its users are only in the log.
 pub(crate) async fn save(session: &Session, output: &mut Output) -> Result<(), Failure> {
     let kv = session.shared.gate.kv()?;
-    if kv.accounts.differs_from_declared_users().await? {
-        return Err(NOT_SAVED);
-    }
-    if kv.redis.as_ref().is_some_and(|redis| redis.read_users().is_some()) {
-        tracing::warn!(
-            "ACL SAVE does not write the aclfile: new users are stored, but Redis would lack them"
-        );
+    if let Some(redis) = &kv.redis {
+        let caller = session.caller();
+        boxed(kv.audit.as_admin(&caller, "user-save", "", kv.accounts.save_acl_file(redis))).await?;
     }
     ok(output)
 }
