@@ -1,7 +1,8 @@
-//! Applies the changes of two files to the running cluster: `cluster.settings_file`, and the admin's password.
+//! Applies the changes of files to the running cluster: `cluster.settings_file`, the admin's password, and `auth.users_dir`.
 //!
 //! Each member has its own copies, which change at different times. A member therefore applies only what has changed in its
-//! own file since it last looked, and keeps a record of that in its data directory. So a restart undoes nothing.
+//! own file since it last looked, and keeps a record of that in its data directory. So a restart undoes no
+//! setting and no password of the admin. It does apply the declared users again.
 
 mod files;
 mod password;

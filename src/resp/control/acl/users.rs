@@ -8,9 +8,6 @@ use crate::resp::session::{DEFAULT_USER, Session};
 use crate::service::{AclUser, Error, Kv};
 
 
-const NO_FILE: Failure =
-    Failure::of("ERR there is no ACL file: users are stored in the Raft log, and ACL SETUSER changes them");
-
 pub(crate) async fn set(
     session: &mut Session,
     request: &Request<'_>,
@@ -43,11 +40,9 @@ pub(crate) async fn remove(
 
 pub(crate) async fn load(session: &Session, output: &mut Output) -> Result<(), Failure> {
     let kv = session.shared.gate.kv()?;
-    let redis = kv.redis.as_deref().ok_or(NO_FILE)?;
-    let caller = session.caller();
-    let has_file =
-        boxed(kv.audit.as_admin(&caller, "user-load", "", kv.accounts.load_acl_file(redis))).await?;
-    if has_file { ok(output) } else { Err(NO_FILE) }
+    let load = kv.accounts.load_acl_file(kv.redis.as_deref());
+    boxed(kv.audit.as_admin(&session.caller(), "user-load", "", load)).await?;
+    ok(output)
 }
 
 /// A node that is no `redis-server` has nothing to save, because its users are only in the log.

@@ -17,6 +17,8 @@ use crate::service::error::Error;
 use crate::service::logins::{AclMemory, Denials};
 use crate::service::redis_process::RedisProcess;
 
+const NO_FILE: &str = "there is no ACL file: users are stored in the Raft log, and ACL SETUSER changes them";
+
 impl Accounts {
     /// Call this before the first request, if there is an `aclfile`.
     pub(crate) fn enable_acl_save(&self) {
@@ -54,12 +56,13 @@ impl Accounts {
         spawn_blocking(save).await.map_err(|_| Error::unexpected("the end of ACL SAVE"))?
     }
 
-    /// Returns false if there is no file.
-    pub(crate) async fn load_acl_file(&self, redis: &dyn RedisProcess) -> Result<bool, Error> {
+    pub(crate) async fn load_acl_file(&self, redis: Option<&dyn RedisProcess>) -> Result<(), Error> {
+        let no_file = || Error::Conflict(NO_FILE.into());
+        let redis = redis.ok_or_else(no_file)?;
         let _turn = self.logins.acl_file_lock.lock().await;
-        let Some(users) = redis.read_users().transpose()? else { return Ok(false) };
+        let users = redis.read_users().ok_or_else(no_file)??;
         self.mark_saved_users(redis).await?;
-        self.store_declared_users(users).await.map(|()| true)
+        self.store_declared_users(users).await
     }
 
     /// Call this before a load. Until that ends, these users have no password that works.
