@@ -3,6 +3,7 @@
 //! Only a server with an `aclfile` has this, and only until it stops: an unsalted digest must not reach the log.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::mem::take;
 
 use parking_lot::Mutex;
 
@@ -19,7 +20,8 @@ pub(crate) type Denials = BTreeSet<String>;
 pub(crate) struct AclMemory {
     /// The SHA-256 of the password of each stored hash, the newest first.
     digests: Mutex<VecDeque<(PasswordHash, String)>>,
-    denials: Mutex<BTreeMap<UserName, Denials>>,
+    /// The users that ACL SETUSER has edited since their last load.
+    edits: Mutex<BTreeMap<UserName, Denials>>,
 }
 
 impl AclMemory {
@@ -35,16 +37,18 @@ impl AclMemory {
     }
 
     pub(crate) fn note_rules(&self, name: UserName, rules: &[&[u8]]) {
-        let mut all = self.denials.lock();
-        let earlier = all.remove(&name).unwrap_or_default();
-        let denials = denials_after(earlier, rules.iter().filter_map(|rule| str::from_utf8(rule).ok()));
-        if !denials.is_empty() {
-            all.insert(name, denials);
-        }
+        let mut edits = self.edits.lock();
+        let denials = edits.entry(name).or_default();
+        *denials = denials_after(take(denials), rules.iter().filter_map(|rule| str::from_utf8(rule).ok()));
     }
 
-    pub(crate) fn denials(&self, name: &UserName) -> Denials {
-        self.denials.lock().get(name).cloned().unwrap_or_default()
+    pub(crate) fn forget_rules(&self, name: &UserName) {
+        self.edits.lock().remove(name);
+    }
+
+    /// `None` if the user is not edited.
+    pub(crate) fn edit(&self, name: &UserName) -> Option<Denials> {
+        self.edits.lock().get(name).cloned()
     }
 }
 

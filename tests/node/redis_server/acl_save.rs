@@ -80,6 +80,14 @@ fn redis_follows_a_saved_file() {
     assert_eq!(saved(&server), first);
 }
 
+/// Goal: a user without all keys lacks the admin commands here anyway, but Redis needs the rule that denies them.
+#[test]
+fn an_edit_without_an_effect_reaches_redis() {
+    let mut server = with_file("user app on >app ~app:* &* +@all\n");
+    server.start(&[FLAG]).check(&[("ACL SETUSER app -@admin", "OK"), ("ACL SAVE", "OK")]);
+    in_redis(&server, |redis| redis.check(&[("AUTH app app", "OK"), ("CONFIG GET dir", "-NOPERM")]));
+}
+
 /// Goal: stored users without `default` close the server, and Redis would add an open one.
 #[test]
 fn a_closed_server_is_closed_in_redis() {

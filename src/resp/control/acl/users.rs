@@ -34,7 +34,9 @@ pub(crate) async fn remove(
     if names.iter().any(|name| name.eq_ignore_ascii_case(DEFAULT_USER.as_bytes())) {
         return Err(Failure::of("ERR The 'default' user cannot be removed"));
     }
-    output.count(boxed(session.shared.gate.kv()?.accounts.remove_users(&session.caller(), &names)).await?);
+    let accounts = &session.shared.gate.kv()?.accounts;
+    output.count(boxed(accounts.remove_users(&session.caller(), &names)).await?);
+    names.iter().for_each(|name| accounts.forget_rules(&String::from_utf8_lossy(name)));
     Ok(())
 }
 

@@ -31,7 +31,8 @@ pub(super) struct ListedUser {
     pub(super) passwords: Passwords,
     /// Whether a line without a password leaves the password as it is, as with `requirepass`.
     pub(super) has_outside_password: bool,
-    pub(super) denials: Denials,
+    /// Present if ACL SETUSER has edited the user. An edit that changes no right here may still take one in Redis.
+    pub(super) edit: Option<Denials>,
 }
 
 impl ListedUser {
@@ -53,13 +54,15 @@ impl ListedUser {
     /// The user's line. An unchanged user keeps its words, because they may allow commands that only Redis has.
     pub(super) fn line(&self, old: Option<&DeclaredUser>) -> Result<String, String> {
         let old_words = old.map_or(&[][..], |old| &old.words.0);
-        let mut words = if old.is_some_and(|old| self.equals(old)) {
+        let mut words = if self.edit.is_none() && old.is_some_and(|old| self.equals(old)) {
             old_words.iter().skip(1).cloned().collect()
         } else {
             self.rules()?
         };
         let denials_of = |words: &[String]| denials_after(Denials::new(), words.iter().map(String::as_str));
-        let missing = &(&self.denials | &denials_of(old_words)) - &denials_of(&words);
+        let mut denials = denials_of(old_words);
+        denials.extend(self.edit.iter().flatten().cloned());
+        let missing = &denials - &denials_of(&words);
         words.extend(missing);
         if let Some(rule) = words.iter().find(|rule| !is_known_to_redis(rule)) {
             return Err(format!("Redis would not start with its rule {rule}"));

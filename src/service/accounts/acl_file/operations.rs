@@ -14,7 +14,7 @@ use crate::service::access::{ConfiguredUsers, DeclaredUser, DeclaredUsers};
 use crate::service::accounts::declared::SPARE_ADMIN;
 use crate::service::accounts::login::{Accounts, user_name};
 use crate::service::error::Error;
-use crate::service::logins::{AclMemory, Denials};
+use crate::service::logins::AclMemory;
 use crate::service::redis_process::RedisProcess;
 
 const NO_FILE: &str = "there is no ACL file: users are stored in the Raft log, and ACL SETUSER changes them";
@@ -31,6 +31,15 @@ impl Accounts {
             && let Ok(name) = UserName::new(name)
         {
             memory.note_rules(name, rules);
+        }
+    }
+
+    /// Call this after a user is removed or loaded.
+    pub(crate) fn forget_rules(&self, name: &str) {
+        if let Some(memory) = self.logins.acl_memory.get()
+            && let Ok(name) = UserName::new(name)
+        {
+            memory.forget_rules(&name);
         }
     }
 
@@ -62,7 +71,9 @@ impl Accounts {
         let _turn = self.logins.acl_file_lock.lock().await;
         let users = redis.read_users().ok_or_else(no_file)??;
         self.mark_saved_users(redis).await?;
-        self.store_declared_users(users).await
+        self.store_declared_users(users.clone()).await?;
+        users.keys().for_each(|name| self.forget_rules(name.as_str()));
+        Ok(())
     }
 
     /// Call this before a load. Until that ends, these users have no password that works.
@@ -132,7 +143,7 @@ impl Accounts {
             permissions: user.permissions.clone(),
             passwords,
             has_outside_password,
-            denials: memory.map(|memory| memory.denials(&user.name)).unwrap_or_default(),
+            edit: memory.and_then(|memory| memory.edit(&user.name)),
         }
     }
 
@@ -144,14 +155,7 @@ impl Accounts {
             (Permissions::ALL, Passwords::Any)
         };
         let name = user_name("default")?;
-        Ok(ListedUser {
-            id: None,
-            name,
-            permissions,
-            passwords,
-            has_outside_password: false,
-            denials: Denials::new(),
-        })
+        Ok(ListedUser { id: None, name, permissions, passwords, has_outside_password: false, edit: None })
     }
 }
 
