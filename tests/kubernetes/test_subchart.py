@@ -170,9 +170,11 @@ def test_a_password_replaces_a_generated_one(shop):
 
 
 def test_a_removed_user_cannot_log_in(shop):
-    assert send(shop, "GET key:0", "reports:third-password") == "key:0"
-    deploy(shop, kvorum={"auth": {"users": {"reports": None}}})
-    eventually("the removal", lambda: send(shop, "GET key:0", "reports:third-password") == "AuthenticationError")
+    deploy(shop, kvorum={"auth": {"users": {"intern": {"password": "of-the-intern"}}}})
+    eventually("the user", lambda: send(shop, "GET key:0", "intern:of-the-intern") == "key:0")
+    del shop.values["kvorum"]["auth"]["users"]["intern"]
+    deploy(shop)
+    eventually("the removal", lambda: send(shop, "GET key:0", "intern:of-the-intern") == "AuthenticationError")
     assert send(shop, "GET key:0", ":from-the-values") == "key:0"
 
 
