@@ -3,6 +3,7 @@
 //! ```text
 //! proposal   each shard serves a key only if it owns it by both the old and the new rules
 //! confirm    each shard counts the keys that it would lose; any such key ends the proposal
+//! raise      a shard that gains keys raises its revision to that of the shards that lose them
 //! rules      shard 0's log decides; a shard serves the keys that it gains once it has recounted its own
 //! ```
 //!

@@ -77,6 +77,10 @@ impl Store {
             }
             Operation::Registry(change) => self.change_registry(change),
             Operation::Purge(from) => return self.purge(*from, effects),
+            Operation::RaiseRevision(lowest) => {
+                self.revision = self.revision.max(*lowest);
+                Outcome::Configured
+            }
             Operation::Recount => done_if(self.recount(&mut state)),
             Operation::Chunk { attempt, number, imports } => {
                 self.stage(&mut state, (*attempt, *number), imports, effects)

@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::thread::JoinHandle;
 
+use kvorum::model::Level;
 use rustix::process::{Pid, Signal};
 use serde_json::Value;
 use tempfile::TempDir;
@@ -228,6 +229,14 @@ pub(crate) fn removed(node: &Node, id: u64) {
             }
             _ => panic!("{done:?}"),
         }
+    });
+}
+
+/// Raises the cluster of a node to the highest level, once all its members respond.
+pub(crate) fn raise_level(node: &Node) {
+    eventually("the level is raised", || {
+        node.client(&["cluster", "level", "raise"]);
+        (cluster(node)["level"] == Level::LATEST.0).then_some(())
     });
 }
 

@@ -13,6 +13,7 @@
 //!           [14, move]  [15, slot]  [16]                   Abandon, Purge, Recount
 //!           [17, bytes]                                    Evict, from level 7 on
 //!           [18, bytes for normal keys, for last keys]     Shrink, from level 8 on
+//!           [19, revision]                                 RaiseRevision, from level 10 on
 //! import    [key, version, TTL or nil, form, content]      form 0 absent, 1 string, 2 * type first part, + 1 later part,
 //!                                                          64 TTLs of fields; from level 8 on 65 tail, 66 unpack
 //! catalog   [id, epoch, layout, [shard ..], [move ..], cancelled, rate, failure, rules, next]
@@ -47,7 +48,7 @@ use crate::model::shard::{
 use crate::model::{Ceiling, KeyScope};
 
 /// The number of parts of each change, by its code from 1 on.
-const PARTS: [usize; 18] = [4, 5, 2, 2, 5, 2, 3, 5, 6, 3, 3, 3, 3, 2, 2, 1, 2, 3];
+const PARTS: [usize; 19] = [4, 5, 2, 2, 5, 2, 3, 5, 6, 3, 3, 3, 3, 2, 2, 1, 2, 3, 2];
 
 /// The form of an import that holds the times to live of fields.
 const FORM_FIELD_TTLS: u8 = 64;
@@ -144,6 +145,7 @@ impl Writer {
             Operation::Recount => self.change(16, &[]),
             Operation::Evict { max_bytes } => self.change(17, &[*max_bytes]),
             Operation::Shrink(ceiling) => self.change(18, &[ceiling.normal_bytes, ceiling.last_bytes]),
+            Operation::RaiseRevision(revision) => self.change(19, &[*revision]),
         }
     }
 
@@ -305,7 +307,8 @@ impl Reader<'_> {
             15 => Operation::Purge(Slot(self.bounded(u32::MAX.into())? as u32)),
             16 => Operation::Recount,
             17 => Operation::Evict { max_bytes: self.number()? },
-            _ => Operation::Shrink(Ceiling { normal_bytes: self.number()?, last_bytes: self.number()? }),
+            18 => Operation::Shrink(Ceiling { normal_bytes: self.number()?, last_bytes: self.number()? }),
+            _ => Operation::RaiseRevision(self.number()?),
         })
     }
 

@@ -90,6 +90,8 @@ pub(crate) enum Operation {
     },
     /// Evicts some keys towards a ceiling. Any cluster takes it, from level 8 on.
     Shrink(Ceiling),
+    /// Raises the revision to at least this one, before a rule gives the shard the keys of another. From level 10 on.
+    RaiseRevision(u64),
 }
 
 /// One try to carry out a move.

@@ -76,6 +76,16 @@ impl Rules {
             .all(|key| self.is_together(database, key) == other.is_together(database, key))
     }
 
+    /// Whether these rules keep some key together that `other` spreads.
+    pub(crate) fn gather_from(&self, other: &Rules) -> bool {
+        Database::all().any(|database| {
+            let rules = self.in_database(database).chain(other.in_database(database));
+            rules
+                .map(|rule| &rule.scope.prefix)
+                .any(|key| self.is_together(database, key) && !other.is_together(database, key))
+        })
+    }
+
     /// Whether a key has the same slot in both databases.
     pub(crate) fn place_alike(&self, first: Database, second: Database) -> bool {
         let mut prefixes = self.list().iter().map(|rule| &rule.scope.prefix);
@@ -123,5 +133,16 @@ mod tests {
         assert_eq!(found, [false, false, true, false, true]);
         let plain = self::rules(&[(None, "", Together)]);
         assert_eq!([0, 2].map(|number| rules.agree_on(&plain, database(number))), [false, true]);
+    }
+
+    /// Goal: a change of rules gathers keys, spreads them, or does neither, also by an exception inside a prefix.
+    #[test]
+    fn a_change_has_a_direction() {
+        let (none, all) = (Rules::default(), rules(&[(None, "", Together)]));
+        let split = rules(&[(None, "c:", Split)]);
+        let most = rules(&[(None, "", Together), (Some(2), "c:", Spread)]);
+        let found = [(&none, &all), (&all, &most), (&none, &split)]
+            .map(|(old, new)| (new.gather_from(old), old.gather_from(new)));
+        assert_eq!(found, [(true, false), (false, true), (false, false)]);
     }
 }

@@ -44,6 +44,11 @@ impl Moves {
     }
 
     /// The status of a shard after a read barrier.
+    pub(super) async fn status(&self, shard: &Shard) -> Result<StatusReply, Error> {
+        self.shards.status(shard, StatusRequest { is_detailed: false, ..DETAILS }, self.patience()).await
+    }
+
+    /// As [`Moves::status`], with the state, the members and the sizes of hash slots.
     pub(super) async fn details(&self, shard: &Shard) -> Result<StatusReply, Error> {
         self.shards.status(shard, DETAILS, self.patience()).await
     }
@@ -68,8 +73,7 @@ impl Moves {
         if !self.node.is_sharded() {
             return Ok(Arc::new(self.first_catalog()));
         }
-        let request = StatusRequest { is_confirmed: true, is_detailed: false };
-        self.shards.status(self.shards.map()?.shard(ShardId::FIRST)?, request, self.patience()).await?;
+        self.status(self.shards.map()?.shard(ShardId::FIRST)?).await?;
         Ok(Arc::clone(&self.shards.map()?.stored))
     }
 

@@ -3,6 +3,7 @@
 //! ```text
 //! admin      changes the catalog: a shard joins, or moves are planned
 //! placement  changes the rules
+//! revisions  keeps the versions of a key rising when a rule gives it to another shard
 //! upkeep     every node probes the other shards; a leader keeps the copies of catalog and accounts, and runs the mover
 //! mover      the leader of the first move's source carries it out, and records the result in the catalog
 //! sender     copies the keys of one attempt
@@ -15,8 +16,8 @@ mod admission;
 mod catalog;
 mod mover;
 mod placement;
+mod revisions;
 mod sender;
-
 mod upkeep;
 mod view;
 

@@ -1,11 +1,12 @@
 //! Changes the placement rules, and finds the rules that recent requests need.
 //!
 //! ```text
-//! count --> propose in the catalog --> each shard stores the proposal, and counts again --> decide in the catalog
+//! count --> propose in the catalog --> each shard stores the proposal, and counts again --> raise revisions
+//!       --> decide in the catalog
 //! ```
 //!
-//! The first count only spares the keys of a hopeless proposal their pause. Any node may carry a proposal out, and the
-//! leader of shard 0 does, in case its author is gone.
+//! The checks before the proposal only spare the keys of a hopeless one their pause. Any node may carry a proposal out, and
+//! the leader of shard 0 does, in case its author is gone.
 //!
 //! Invariant: rules take effect only if every shard has found no key to lose after it has stored this very proposal.
 
@@ -62,6 +63,7 @@ impl Moves {
         let draft = propose(&mut Catalog::clone(&current))?;
         self.check_shards(&draft).await?;
         self.check_keys(&draft).await?;
+        self.needed_raises(&draft).await?;
         if !is_dry_run {
             self.become_shard().await?;
             let decided = self.decide(&self.amend(propose).await?).await;
@@ -79,16 +81,7 @@ impl Moves {
 
     /// Puts the proposal of a catalog into effect, or withdraws it.
     pub(super) async fn decide(&self, proposed: &Arc<Catalog>) -> Result<(), Error> {
-        let store = proposed.shards.iter().map(|shard| async move {
-            match self.change_shard(shard, Operation::Learn(Arc::clone(proposed))).await? {
-                Outcome::Configured => Ok(()),
-                _ => conflict(format!("shard {} has not stored the rules", shard.id)),
-            }
-        });
-        let confirmed = match try_join_all(store).await {
-            Ok(_) => self.check_keys(proposed).await,
-            Err(error) => Err(error),
-        };
+        let confirmed = self.confirm(proposed).await;
         let decide = |catalog: &mut Catalog| {
             let proposal = catalog.proposal.take_if(|found| Some(&*found) == proposed.proposal.as_ref());
             // A restored shard has other keys than the one that has confirmed.
@@ -102,6 +95,19 @@ impl Moves {
         };
         self.amend(decide).await?;
         confirmed
+    }
+
+    /// Has every shard store the proposal, and prepares them for its rules.
+    async fn confirm(&self, proposed: &Arc<Catalog>) -> Result<(), Error> {
+        let store = proposed.shards.iter().map(|shard| async move {
+            match self.change_shard(shard, Operation::Learn(Arc::clone(proposed))).await? {
+                Outcome::Configured => Ok(()),
+                _ => conflict(format!("shard {} has not stored the rules", shard.id)),
+            }
+        });
+        try_join_all(store).await?;
+        self.check_keys(proposed).await?;
+        self.raise_revisions(proposed).await
     }
 
     /// Waits until a shard serves the keys that it has gained. One that does not respond catches up by itself.

@@ -339,6 +339,25 @@ fn operations_of_level_8_are_encoded_as_their_golden_file_says() {
     assert_eq!(lines.concat(), include_str!("../../../tests/golden/level-8.txt"));
 }
 
+#[test]
+fn operations_of_level_10_are_encoded_as_their_golden_file_says() {
+    let transactions = vec![Transaction::single(Operation::RaiseRevision(1 << 50).into())];
+    let entry = LogEntry { level: Level::ACCESS, at: Timestamp(1), touches: Vec::new(), transactions };
+    assert_eq!(decode(&encode(&entry)).as_ref(), Ok(&entry));
+    assert_eq!(format!("{:x}\n", encode(&entry)), include_str!("../../../tests/golden/level-10.txt"));
+}
+
+/// Goal: the next write continues from a raised revision, and a late or repeated raise takes nothing back.
+#[test]
+fn a_raise_never_lowers_the_revision() {
+    let (mut store, _) = pair();
+    run(&mut store, Command::Raise(Level::ACCESS));
+    for (raised, next) in [(500, 501), (500, 502), (7, 503)] {
+        assert_eq!(run(&mut store, Operation::RaiseRevision(raised)), DONE);
+        assert!(matches!(set(&mut store, "k", None), Outcome::Written { version, .. } if version.0 == next));
+    }
+}
+
 /// Two shards after the move, and the catalogs that propose and adopt a rule for the keys with `q`.
 fn pair_at_rest() -> ([Store; 2], [Arc<Catalog>; 2]) {
     let (mut source, mut target) = pair();

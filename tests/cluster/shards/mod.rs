@@ -14,5 +14,6 @@ mod placement;
 mod placement_surface;
 mod routing;
 mod settlement;
+mod tokens;
 
 pub(crate) use crate::harness::shards as rig;
