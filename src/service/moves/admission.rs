@@ -1,5 +1,6 @@
 //! Admits an empty cluster as a new shard, or a restored one in the place of its former self.
 
+use std::cmp::Ordering;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -8,8 +9,7 @@ use tokio::time::{Instant, sleep};
 use super::catalog::{DETAILS, Moves, addresses, check_rules_at_rest, conflict, state_of};
 use crate::boxed::join_all;
 use crate::model::{
-    Catalog, Level, Operation, Outcome, Phase, RegistryChange, Rule, Shard, ShardId, ShardState, SlotSet,
-    Version,
+    Catalog, Operation, Outcome, Phase, RegistryChange, Rule, Shard, ShardId, ShardState, SlotSet, Version,
 };
 use crate::raft::message::StatusReply;
 use crate::raft::{CallError, Rejection};
@@ -73,7 +73,10 @@ impl Moves {
         let catalog = self.current_catalog().await?;
         let forecast =
             if catalog.shards.len() == 1 { Some(self.forecast(&catalog.rules).await) } else { None };
-        let enter = |catalog: &mut Catalog| self.enter(catalog, address, &status, theirs.as_ref());
+        if catalog.shards.iter().all(|shard| shard.cluster != cluster) {
+            self.check_level(&catalog, address, &status).await?;
+        }
+        let enter = |catalog: &mut Catalog| enter(catalog, address, &status, theirs.as_ref());
         let mut id = enter(&mut Catalog::clone(&catalog))?;
         if !options.is_dry_run {
             self.become_shard().await?;
@@ -108,48 +111,25 @@ impl Moves {
         }
     }
 
-    /// Adds a cluster to the catalog, and returns its id.
-    fn enter(
-        &self,
-        catalog: &mut Catalog,
-        address: &str,
-        status: &StatusReply,
-        theirs: Option<&ShardState>,
-    ) -> Result<ShardId, Error> {
-        let (cluster, level) = (u128::from(status.cluster), self.node.level());
-        let is_taken = |theirs: &ShardState| {
-            let is_listed = theirs.catalog.shards.iter().any(|shard| shard.cluster == cluster);
-            !theirs.owned.is_empty() || (is_listed && theirs.catalog.id != catalog.id)
+    /// A new shard needs the highest level of the others. A lower one could not store what they give it, and a higher one
+    /// could not work with their nodes of the previous release. A shard that is down counts with its last known level.
+    async fn check_level(&self, catalog: &Catalog, address: &str, new: &StatusReply) -> Result<(), Error> {
+        let first = self.status(catalog.shard(ShardId::FIRST).ok_or(Error::Internal)?).await?;
+        let known = catalog.shards.iter().filter_map(|shard| self.shards.last_status(shard));
+        let level =
+            known.chain([first]).map(|status| status.level).fold(self.node.level().0.into(), u32::max);
+        let advice = match new.level.cmp(&level) {
+            Ordering::Equal => return Ok(()),
+            Ordering::Less => "run `kvorum cluster level raise` on that node".to_owned(),
+            Ordering::Greater => format!(
+                "run `kvorum cluster level raise` on a node of each existing shard, or create the new one again with \
+                 cluster.max_level = {level}"
+            ),
         };
-        match catalog.shards.iter().find(|shard| shard.cluster == cluster) {
-            Some(shard) if shard.id == ShardId::FIRST => {
-                return conflict(format!("{address} is a member of shard 0"));
-            }
-            Some(shard) => return Ok(shard.id),
-            None if theirs.is_some_and(is_taken) => {
-                return conflict(format!("{address} belongs to other shards"));
-            }
-            None if status.level != u32::from(level.0) => {
-                let theirs = Level(status.level as u16);
-                return conflict(format!(
-                    "{address} is at feature level {theirs}, and this cluster at {level}: raise the lower one"
-                ));
-            }
-            None if status.keys > 0 => {
-                return conflict(format!(
-                    "{address} has {} keys: only an empty cluster can become a shard",
-                    status.keys
-                ));
-            }
-            None => {}
-        }
-        check_rules_at_rest(catalog)?;
-        let free = (0..=u8::MAX).map(ShardId).find(|id| catalog.shard(*id).is_none());
-        let Some(id) = free else { return conflict("the maximum of 256 shards is reached") };
-        let members = addresses(status.members.clone());
-        catalog.shards.push(Shard { id, cluster, phase: Phase::Joining, slots: SlotSet::default(), members });
-        catalog.shards.sort_by_key(|shard| shard.id);
-        Ok(id)
+        conflict(format!(
+            "{address} is at feature level {}, and this cluster at {level}: {advice}",
+            new.level
+        ))
     }
 
     async fn await_admission(&self, id: ShardId, cluster: u128) -> Result<(), Error> {
@@ -326,4 +306,41 @@ impl Moves {
         }
         Ok(revision)
     }
+}
+
+/// Adds a cluster to the catalog, and returns its id.
+fn enter(
+    catalog: &mut Catalog,
+    address: &str,
+    status: &StatusReply,
+    theirs: Option<&ShardState>,
+) -> Result<ShardId, Error> {
+    let cluster = u128::from(status.cluster);
+    let is_taken = |theirs: &ShardState| {
+        let is_listed = theirs.catalog.shards.iter().any(|shard| shard.cluster == cluster);
+        !theirs.owned.is_empty() || (is_listed && theirs.catalog.id != catalog.id)
+    };
+    match catalog.shards.iter().find(|shard| shard.cluster == cluster) {
+        Some(shard) if shard.id == ShardId::FIRST => {
+            return conflict(format!("{address} is a member of shard 0"));
+        }
+        Some(shard) => return Ok(shard.id),
+        None if theirs.is_some_and(is_taken) => {
+            return conflict(format!("{address} belongs to other shards"));
+        }
+        None if status.keys > 0 => {
+            return conflict(format!(
+                "{address} has {} keys: only an empty cluster can become a shard",
+                status.keys
+            ));
+        }
+        None => {}
+    }
+    check_rules_at_rest(catalog)?;
+    let free = (0..=u8::MAX).map(ShardId).find(|id| catalog.shard(*id).is_none());
+    let Some(id) = free else { return conflict("the maximum of 256 shards is reached") };
+    let members = addresses(status.members.clone());
+    catalog.shards.push(Shard { id, cluster, phase: Phase::Joining, slots: SlotSet::default(), members });
+    catalog.shards.sort_by_key(|shard| shard.id);
+    Ok(id)
 }
