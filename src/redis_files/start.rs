@@ -209,7 +209,9 @@ impl Start {
         }
         // A missing permission has an error of its own, with advice.
         folder.disk.open_read(head).map_err(|error| OpenError::io(head, error))?;
-        let mut store = Offline::at_level(self.level);
+        // Only an admin raises the level, so the files that replace a store must not end the way back to its release.
+        let level = if node.is_empty()? { self.level } else { node.first_level() };
+        let mut store = Offline::at_level(level.min(self.level));
         if folder.is_of_standalone(head) && !self.is_cluster_mode {
             store.register(&[RegistryChange::announce_cluster(false)]);
         }

@@ -17,7 +17,7 @@ use crate::directory::KEPT_IN_PLACE;
 use crate::directory::{Directory, REDIS_RECORD};
 use crate::disk::{Disk, Lock};
 use crate::member::hex;
-use crate::model::{ClockOffset, Timestamp, Version};
+use crate::model::{ClockOffset, Level, Timestamp, Version};
 use crate::raft::{Lifetimes, Motive, OpenError, Restore};
 use crate::snapshot::{DataVersion, Folder};
 use crate::store::Store;
@@ -102,6 +102,11 @@ impl StoppedNode {
     /// The cluster time of the last write to the store that was read.
     pub(crate) fn written_at(&self) -> Timestamp {
         self.replay.written_at
+    }
+
+    /// A level that the store has had, or will have at its next start. It needs no store that can be read.
+    pub(crate) fn first_level(&self) -> Level {
+        self.directory.first_level().unwrap_or(Level::FLOOR)
     }
 
     /// The segment with the last entry of the store that was read.

@@ -5,9 +5,12 @@ use std::os::unix::fs::PermissionsExt;
 use std::process::Command;
 use std::time::Duration;
 
+use kvorum::model::Level;
+
 use super::dumps::has;
 use super::server::Server;
 use crate::harness::http::Connection;
+use crate::harness::link::Link;
 use crate::harness::ports::free_port;
 use crate::harness::program;
 use crate::harness::shim::{self, SlowDisk};
@@ -322,6 +325,31 @@ fn the_files_replace_a_damaged_store() {
         let flags = Vec::from_iter(has_users.then_some("--requirepass new"));
         server.start(&flags).check(&[("AUTH default new", "OK"), ("GET k", "saved")]);
         assert!(server.names("kvorum").iter().any(|name| name.starts_with("lost-")));
+    }
+}
+
+/// Goal: files that replace the keys of a store, or a damaged store, leave the way back to the last release open. Only a
+/// volume without a store begins at the highest level.
+#[test]
+fn a_load_keeps_the_feature_level() {
+    let dump = backup();
+    let level = |mut link: Link| {
+        link.check(&[("GET k", "restored")]);
+        link.call("INFO everything").lines().find_map(|line| line.strip_prefix("raft_level:")?.parse().ok())
+    };
+    for (max_level, expected) in [(Level::FLOOR.0, Level::FLOOR.0), (0, Level::LATEST.0)] {
+        let mut server = Server::new();
+        server.set("KVORUM_CLUSTER__MAX_LEVEL", max_level);
+        fs::write(server.path("dump.rdb"), &dump).unwrap();
+        server.start(&[]).check(&[("SET k earlier", "OK")]);
+        server.stop();
+        server.set("KVORUM_CLUSTER__MAX_LEVEL", 0);
+        fs::write(server.path("dump.rdb"), &dump).unwrap();
+        assert_eq!(level(server.start(&[])), Some(expected));
+        server.kill();
+        fs::write(server.path("kvorum/wal").join(&server.names("kvorum/wal")[0]), "cut").unwrap();
+        assert_eq!(level(server.start_from("files", &[])), Some(expected));
+        server.assert_logged("moved the earlier store aside");
     }
 }
 
