@@ -6,6 +6,7 @@
 #[path = "../harness/mod.rs"]
 mod harness;
 
+mod accounts_upgrade;
 mod bucket;
 mod calm;
 mod client_ids;

@@ -10,7 +10,9 @@ use serde_json::{Value, json};
 use super::followed::{Followers, setting};
 use super::load::{Load, nothing_is_lost};
 use super::shards::rig::{self, HIGH, LOW};
-use crate::harness::cluster::{Cluster, await_ready, cluster, id, leader_of, one_history, serves, settled};
+use crate::harness::cluster::{
+    Cluster, await_ready, cluster, id, leader_of, one_history, raise_level, serves, settled,
+};
 use crate::harness::link::Link;
 use crate::harness::{Node, PATIENCE, PROGRAM, eventually};
 
@@ -21,7 +23,7 @@ fn transfer(nodes: &[Node], next: usize) {
     });
 }
 
-fn released() -> String {
+pub(super) fn released() -> String {
     std::env::var("KVORUM_RELEASED_BIN").expect("the path of the released program")
 }
 
@@ -172,7 +174,7 @@ fn hashing_places() -> Cluster {
 }
 
 /// Upgrades each node, rolls each back, and upgrades each again. At each step every node leads once, and the restarted node
-/// catches up from a snapshot.
+/// catches up from a snapshot. The raise then ends the way back.
 fn roll_under_load(places: &Cluster, mut nodes: Vec<Node>) {
     let begin = |program: &str, n: usize| {
         places.try_begin_as(Command::new(program), places.path(n), places.peers[n], &[])
@@ -198,7 +200,15 @@ fn roll_under_load(places: &Cluster, mut nodes: Vec<Node>) {
             }
         }
     }
+    raise_level(&nodes[0]);
+    load.goes_on(20);
     let results = load.stop();
+    serves(&nodes, "raised");
+    assert_eq!(nodes.remove(2).terminate().status, Some(0));
+    let rolled_back = begin(&released(), 2).join().expect("no panic");
+    assert_eq!(rolled_back.map_or_else(|ended| ended, Node::ended).status, Some(77));
+    nodes.push(places.start(2));
+    await_ready(&nodes[2]);
     nodes.iter().for_each(|node| nothing_is_lost(node, &results));
     one_history(&nodes);
 }
@@ -208,7 +218,7 @@ fn roll_under_load(places: &Cluster, mut nodes: Vec<Node>) {
 #[ignore = "needs the last release in KVORUM_RELEASED_BIN: `.ci/run full` runs it"]
 fn an_upgrade_and_a_rollback_apply_only_changed_settings() {
     let released = released();
-    let places = Followers(Cluster::of(1, 1));
+    let places = Followers(Cluster::of(1, 1).with("cluster.max_level", &Level::FLOOR.to_string()));
     let steps = [(PROGRAM, 7, 7), (&released, 7, 9), (PROGRAM, 7, 9), (&released, 8, 8), (PROGRAM, 6, 6)];
     for (program, in_file, expected) in steps {
         places.write(0, "settings", &format!("max_keys = {in_file}"));
@@ -300,10 +310,10 @@ fn two_shards_of_the_last_release_upgrade_one_after_the_other() {
 
     shards.roll(1, PROGRAM);
     shards.roll(0, &released);
-    // Each shard has its own level, so a raised shard may meet one that still runs the release.
+    shards.roll(0, PROGRAM);
+    // Each shard has its own level.
     raise_level(&shards.nodes[1][0]);
     shards.serve();
-    shards.roll(0, PROGRAM);
     raise_level(&shards.nodes[0][0]);
     shards.serve();
     for node in shards.nodes.iter().flatten() {
@@ -410,13 +420,6 @@ fn delivers_a_message(publisher: &mut Link, node: &mut Node) {
         lines.find(|line| line == ":1")?;
         publisher.number("PUBLISH news text");
         lines.find(|line| line == "text")
-    });
-}
-
-fn raise_level(node: &Node) {
-    eventually("the level is raised", || {
-        node.client(&["cluster", "level", "raise"]);
-        (cluster(node)["level"] == Level::LATEST.0).then_some(())
     });
 }
 

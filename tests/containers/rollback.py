@@ -56,6 +56,7 @@ def check(checkout, variable, get_password):
             client.rpush("images", image)
         shell(manual("level raise", "guide/upgrade"))
         shell("docker compose down; docker compose up -d --wait")
+        assert status()["level"] == status()["max_level"]
         assert client.lrange("images", 0, -1) == [old.encode(), new.encode()] * 2
     except BaseException:
         print(shell("docker compose logs --no-color --tail 40"))
