@@ -227,7 +227,7 @@ impl Cluster {
     /// support the level can no longer be members. Requesting the current level has no effect.
     ///
     /// ```sh
-    /// curl -s -X POST -H 'Content-Type: application/json' -d '{"level": 9}' http://127.0.0.1:8080/v1/cluster/level
+    /// curl -s -X POST -H 'Content-Type: application/json' -d '{"level": 10}' http://127.0.0.1:8080/v1/cluster/level
     /// ```
     #[oai(path = "/v1/cluster/level", method = "post", operation_id = "raiseLevel", tag = "Group::Cluster")]
     async fn raise_level(

@@ -62,7 +62,7 @@ impl Shards {
     /// Sets or removes the rule for a database, a key prefix, both, or all keys. The rule with the longest prefix
     /// applies to a key, and at equal length the rule with a database. A rule moves no key, so set it before you add
     /// the second shard. Returns 409 if existing keys would have to change their shard, while moves are running or a
-    /// shard is joining, and while a shard of the previous release is at a lower feature level.
+    /// shard is joining, and if the rule needs a higher feature level.
     ///
     /// ```sh
     /// curl -s -X POST -H 'Content-Type: application/json' -d '{"mode": "together", "prefix": "bull:"}' \
