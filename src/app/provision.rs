@@ -82,8 +82,11 @@ impl Provision {
             errors.extend(await_quorum(kv).await.err());
         }
         errors.extend(self.store.apply(kv).await.err());
+        // The users of `redis-server` have no login until they are stored.
+        let mut has_logins = true;
         if let Some(mut flags) = self.flags.take() {
             let user = settle(|| store_configured_users(kv)).await;
+            has_logins = user.is_ok();
             kv.accounts.end_default_user_wait();
             let settings = flags.apply(kv).await;
             if let Err(error) = user.and(settings).and(settle(|| self.seed(kv)).await) {
@@ -100,7 +103,7 @@ impl Provision {
         for error in errors.difference(&self.errors) {
             tracing::error!(error, "cannot store a user or a setting of the configuration");
         }
-        if errors.is_empty() || !self.is_new {
+        if errors.is_empty() || !self.is_new && has_logins {
             gate.set_preparing(false);
         }
         self.errors = errors;

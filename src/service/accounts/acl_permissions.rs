@@ -45,6 +45,14 @@ impl Forms {
         }
     }
 
+    /// Whether a declaration of these rules leaves a user with the rights that it has.
+    pub(super) fn keep(&self, stored: &Permissions) -> bool {
+        let rights = |permissions: &Permissions| {
+            (AclUser::from(permissions), permissions.patterns().is_some(), permissions.has_acl_rules())
+        };
+        self.declared(Some(stored), Level::ACCESS).is_ok_and(|loaded| rights(&loaded) == rights(stored))
+    }
+
     /// Logs it if a user gets less from these rules than a new one would at the highest level.
     pub(super) fn warn_if_narrowed(&self, user: &str, given: &Permissions) {
         let (held, exact) = (AclUser::from(given), AclUser::from(&self.exact));

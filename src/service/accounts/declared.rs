@@ -29,7 +29,12 @@ impl DeclaredUser {
     /// The error names a rule by its position, because a mistyped one may be a password.
     pub(crate) fn parse(rules: &[String]) -> Result<DeclaredUser, String> {
         let mut rights = AclUser::default();
-        let mut user = DeclaredUser { forms: rights.forms()?, digests: Hidden::default(), is_nopass: false, words: Hidden::default() };
+        let mut user = DeclaredUser {
+            forms: rights.forms()?,
+            digests: Hidden::default(),
+            is_nopass: false,
+            words: Hidden::default(),
+        };
         for (rule, number) in rules.iter().zip(1..) {
             user.apply(rule, &mut rights).map_err(|reason| format!("rule {number}: {reason}"))?;
         }

@@ -72,5 +72,5 @@ fn marked(user: &User) -> PasswordHash {
 
 fn turns_on(rules: &[Vec<u8>]) -> bool {
     let rules = Vec::from_iter(rules.iter().map(|rule| String::from_utf8_lossy(rule).into_owned()));
-    DeclaredUser::parse(&rules).is_ok_and(|user| !user.permissions.is_off())
+    DeclaredUser::parse(&rules).is_ok_and(|user| !user.forms.exact.is_off())
 }

@@ -101,6 +101,7 @@ impl Moves {
             Err(CallError::Refused(Rejection::Secret)) => conflict(format!(
                 "{address} has another cluster secret: give all shards the same cluster.secret_file"
             )),
+            Err(CallError::Refused(reason @ Rejection::Outdated)) => conflict(format!("{address}: {reason}")),
             Err(CallError::Refused(Rejection::Malformed)) => {
                 conflict(format!("{address} runs a version without shards"))
             }

@@ -3,7 +3,9 @@
 use std::fs;
 
 use super::server::Server;
+use crate::harness::http::Connection;
 use crate::harness::link::Link;
+use crate::harness::ports::free_port;
 
 const FILE: [&str; 1] = ["--aclfile users.acl"];
 const SHOP: &str = "user shop on >a ~shop:* &* +@all -@dangerous +slowlog\n";
@@ -53,6 +55,9 @@ fn only_new_rules_widen_a_user() {
         "{listed}"
     );
 
+    admin.check(&[("ACL SETUSER shop >b", "OK"), ("ACL SAVE", "OK"), ("ACL LOAD", "OK")]);
+    assert!(!is_wide(&server, "shop b"));
+
     fs::write(server.path("users.acl"), SHOP.replace(">a", ">c")).unwrap();
     admin.check(&[("ACL LOAD", "OK"), (own, "OK")]);
     assert_eq!(["shop c", "own a"].map(|login| is_wide(&server, login)), [false, true]);
@@ -70,4 +75,31 @@ fn a_single_server_raises_itself_for_a_rule() {
     server.start(&FILE).check(&[("AUTH cache a", "OK"), ("GET a:cache", "nil"), ("GET a", "-NOPERM")]);
     server.assert_logged("the feature level was raised");
     assert!(!is_wide(&server, "shop a"));
+}
+
+/// Goal: a member does not raise its cluster for a rule. It is not ready, and names the raise, until an admin has made it.
+#[test]
+fn a_member_waits_for_the_raise() {
+    let mut servers = [(); 2].map(|()| Server::new());
+    let [first, second, http] = [(); 3].map(|()| free_port());
+    servers[0].set("KVORUM_HTTP__LISTEN", http);
+    for (server, peer) in servers.iter_mut().zip([first, second]) {
+        server.set("KVORUM_PEER__LISTEN", peer);
+        server.set("KVORUM_CLUSTER__SEEDS", format!("{first},{second}"));
+        server.set("KVORUM_CLUSTER__MAX_LEVEL", 9);
+        server.spawn(&[]);
+    }
+    servers
+        .iter_mut()
+        .for_each(|server| server.wait_until(|server| server.log().contains("Ready to accept")));
+    for server in &mut servers {
+        server.set("KVORUM_CLUSTER__MAX_LEVEL", 0);
+        server.spawn(&["--user cache on >a ~*:cache +get"]);
+    }
+    let readiness = || Connection::open(http).send("GET", "/readyz", &[], b"").status;
+    servers[0].wait_until(|server| server.log().contains("kvorum cluster level raise"));
+    assert_eq!(readiness(), 503);
+    servers[0].administer(&["cluster", "level", "raise"]);
+    servers[0].wait_until(|_| readiness() == 200);
+    servers[0].connect().check(&[("AUTH cache a", "OK"), ("GET a:cache", "nil"), ("GET a", "-NOPERM")]);
 }

@@ -7,7 +7,6 @@ use crate::resp::control::connection::ok;
 use crate::resp::session::{DEFAULT_USER, Session};
 use crate::service::{AclUser, Error, Kv};
 
-
 pub(crate) async fn set(
     session: &mut Session,
     request: &Request<'_>,

@@ -2,8 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::commands::glob;
-use crate::model::{Permissions, UserId, UserName};
+use crate::model::{Permissions, UserId, UserName, glob};
 use crate::service::access::DeclaredUser;
 use crate::service::accounts::acl_rules::AclUser;
 use crate::service::logins::{Denials, denials_after};
@@ -40,7 +39,7 @@ impl ListedUser {
     pub(super) fn matches(&self, line: Option<&DeclaredUser>) -> bool {
         match line {
             Some(line) if self.has_outside_password && line.digests.0.is_empty() => {
-                line.permissions == self.permissions
+                line.forms.keep(&self.permissions)
             }
             Some(line) => self.equals(line),
             None => {
@@ -80,11 +79,14 @@ impl ListedUser {
     fn equals(&self, line: &DeclaredUser) -> bool {
         let digests = line.digests.0.iter().cloned().collect();
         let passwords = if line.is_nopass { Passwords::Any } else { Passwords::Digests(digests) };
-        line.permissions == self.permissions && passwords == self.passwords
+        line.forms.keep(&self.permissions) && passwords == self.passwords
     }
 
     fn rules(&self) -> Result<Vec<String>, &'static str> {
-        let user = AclUser::from(&self.permissions);
+        // A load keeps grants only for the rules that have made them.
+        let has_patterns = self.permissions.patterns().is_some();
+        let user =
+            if has_patterns { AclUser::from(&self.permissions) } else { AclUser::stored(&self.permissions) };
         let mut rules = vec![if user.is_on { "on" } else { "off" }.to_owned()];
         match &self.passwords {
             Passwords::Any => rules.push("nopass".to_owned()),

@@ -150,7 +150,7 @@ impl Accounts {
     fn implied_default_user(&self) -> Result<ListedUser, Error> {
         let (permissions, passwords) = if self.door().must_log_in {
             let off = DeclaredUser::parse(&["off".to_owned()]).map_err(Error::InvalidArgument)?;
-            (off.permissions, Passwords::Digests([].into()))
+            (off.forms.exact, Passwords::Digests([].into()))
         } else {
             (Permissions::ALL, Passwords::Any)
         };
