@@ -317,6 +317,9 @@ fn listed(grants: &Grants) -> Value {
 
 /// Key prefixes for people.
 fn keys(holder: &Value) -> String {
+    if holder["has_acl_rules"] == true {
+        return "as in ACL LIST".to_owned();
+    }
     let grants = holder["grants"].as_array().map(Vec::as_slice).unwrap_or_default();
     let grant = |grant: &Value| {
         let prefix = grant["prefix"].as_str().or(grant["prefix_base64"].as_str()).unwrap_or_default();

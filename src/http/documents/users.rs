@@ -23,8 +23,11 @@ pub(crate) struct UserBody {
     name: String,
     /// `reader`, `editor` or `admin`.
     role: String,
-    /// Key prefixes that the user can access. Empty means all keys.
+    /// Key prefixes that the user can access. Empty means all keys, unless the user has ACL rules.
     grants: Vec<GrantBody>,
+    /// True if the user has rules that only `ACL LIST` shows. The role and the grants then only summarise them.
+    #[oai(default)]
+    has_acl_rules: bool,
     /// True if the user can log in with a password. Otherwise it can only use tokens.
     has_password: bool,
     /// Creation time in Unix milliseconds.
@@ -37,6 +40,7 @@ impl From<UserView> for UserBody {
             name: user.name.to_string(),
             role: user.permissions.role().name().to_owned(),
             grants: grants(&user.permissions),
+            has_acl_rules: user.permissions.has_acl_rules(),
             has_password: user.has_password,
             created_at: user.created_at.0,
         }

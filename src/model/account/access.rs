@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
-use super::patterns::{KeyPattern, Modes, Patterns, Shape};
+use super::patterns::{KeyPattern, Modes, Patterns};
 use super::restrictions::{AllKeys, Channels, Reach, Restrictions};
 use crate::model::limits::{MAX_GRANTS, MAX_PREFIX_BYTES};
 use crate::model::message::{Notifications, Scope};
@@ -257,10 +257,7 @@ impl Permissions {
 /// The grants that the lists of users show for patterns. A glob appears as its text.
 fn described(keys: &[KeyPattern], role: Role) -> Vec<Grant> {
     let grant = |key: &KeyPattern| Grant {
-        prefix: match key.pattern.shape() {
-            Shape::Name(prefix) | Shape::Prefix(prefix) => prefix.clone(),
-            Shape::Glob => key.pattern.text().clone(),
-        },
+        prefix: key.pattern.unescaped().clone(),
         access: if key.modes.write { Access::Write } else { Access::Read },
     };
     match keys {

@@ -8,7 +8,7 @@ use std::fmt;
 use bytes::Bytes;
 
 use crate::model::glob;
-use crate::model::limits::MAX_CHANNEL_BYTES;
+use crate::model::limits::{MAX_CHANNEL_BYTES, MAX_PREFIX_BYTES};
 
 /// Maximum patterns of a user, for keys and channels together.
 const MAX_PATTERNS: usize = 1_024;
@@ -59,6 +59,8 @@ pub(crate) struct Patterns {
 pub(crate) enum PatternError {
     #[error("a user may have at most {MAX_PATTERNS} key and channel patterns")]
     Count,
+    #[error("a key pattern may have at most {MAX_PREFIX_BYTES} bytes")]
+    Length,
     #[error("the key and channel patterns of a user may have at most {MAX_BYTES} bytes together")]
     Size,
     #[error(
@@ -123,6 +125,14 @@ impl Pattern {
         &self.shape
     }
 
+    /// The name or the prefix without escapes, or the text of a glob.
+    pub(super) fn unescaped(&self) -> &Bytes {
+        match &self.shape {
+            Shape::Name(literal) | Shape::Prefix(literal) => literal,
+            Shape::Glob => &self.text,
+        }
+    }
+
     pub(crate) fn is_all(&self) -> bool {
         self.text == "*"
     }
@@ -153,6 +163,9 @@ impl Patterns {
         let all = || keys.iter().map(|key| &key.pattern).chain(&channels);
         if all().count() > MAX_PATTERNS {
             return Err(PatternError::Count);
+        }
+        if keys.iter().any(|key| key.pattern.unescaped().len() > MAX_PREFIX_BYTES) {
+            return Err(PatternError::Length);
         }
         if all().map(|pattern| pattern.text.len()).sum::<usize>() > MAX_BYTES {
             return Err(PatternError::Size);

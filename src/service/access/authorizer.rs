@@ -67,9 +67,12 @@ impl Authorizer {
         let principal = self.nobody();
         let has_rules = self.configured.get().is_some_and(|configured| {
             configured.is_default_declared()
-                || self
-                    .node
-                    .known_accounts(|accounts, now| accounts.rights(&principal, now).restrictions().is_some())
+                || self.node.known_accounts(|accounts, now| {
+                    accounts
+                        .rights(&principal, now)
+                        .user()
+                        .is_some_and(|user| user.permissions.has_acl_rules())
+                })
         });
         if has_rules { Principal::STRANGER } else { principal }
     }

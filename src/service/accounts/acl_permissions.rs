@@ -36,9 +36,9 @@ impl Forms {
 
     /// The form for a user whom the configuration declares. Rules that have not changed leave its grants as they are.
     pub(super) fn declared(&self, stored: Option<&Permissions>, level: Level) -> Result<Permissions, String> {
-        let rules = |permissions| AclUser { is_on: true, ..AclUser::stored(permissions) }.granted();
-        match (stored, &self.granted) {
-            (Some(stored), Ok(granted)) if stored.patterns().is_none() && rules(stored) == rules(granted) => {
+        let turned_on = |permissions| AclUser { is_on: true, ..AclUser::stored(permissions) }.granted();
+        match (stored.filter(|stored| stored.patterns().is_none()), &self.granted) {
+            (Some(stored), Ok(granted)) if stored == granted || turned_on(stored) == turned_on(granted) => {
                 Ok(granted.clone())
             }
             _ => self.at(level),
@@ -55,8 +55,7 @@ impl Forms {
 
     /// Logs it if a user gets less from these rules than a new one would at the highest level.
     pub(super) fn warn_if_narrowed(&self, user: &str, given: &Permissions) {
-        let (held, exact) = (AclUser::from(given), AclUser::from(&self.exact));
-        if held != exact {
+        if *given != self.exact && AclUser::from(given) != AclUser::from(&self.exact) {
             tracing::warn!(
                 user,
                 "this user has fewer channels or commands than its ACL rules name, as ACL LIST shows: {RAISE} if \

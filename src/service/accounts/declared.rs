@@ -12,7 +12,7 @@ use crate::auth::{Hidden, Password};
 use crate::commands::{is_absent, is_rule_name};
 use crate::model::{AccountChange, Level, PasswordHash, Permissions, Principal, User, UserName};
 use crate::raft;
-use crate::service::access::{DeclaredUser, DeclaredUsers};
+use crate::service::access::{DeclaredUser, DeclaredUsers, Forms};
 use crate::service::error::Error;
 
 /// Accounts need one admin without restrictions. If the directives leave none, it is this user, who has no password.
@@ -29,12 +29,9 @@ impl DeclaredUser {
     /// The error names a rule by its position, because a mistyped one may be a password.
     pub(crate) fn parse(rules: &[String]) -> Result<DeclaredUser, String> {
         let mut rights = AclUser::default();
-        let mut user = DeclaredUser {
-            forms: rights.forms()?,
-            digests: Hidden::default(),
-            is_nopass: false,
-            words: Hidden::default(),
-        };
+        let forms = Forms { exact: Permissions::ALL, granted: Ok(Permissions::ALL) };
+        let mut user =
+            DeclaredUser { forms, digests: Hidden::default(), is_nopass: false, words: Hidden::default() };
         for (rule, number) in rules.iter().zip(1..) {
             user.apply(rule, &mut rights).map_err(|reason| format!("rule {number}: {reason}"))?;
         }

@@ -57,7 +57,10 @@ impl<'a> Rights<'a> {
     /// The user's ACL rules. They concern Redis commands, so `commands` checks them.
     pub(crate) fn restrictions(&self) -> Option<&'a Restrictions> {
         let permissions = &self.user()?.permissions;
-        permissions.restrictions().filter(|_| permissions.has_acl_rules())
+        // Rules that equal the role of an editor deny nothing more. Those of a reader also deny SORT and BITFIELD.
+        permissions
+            .restrictions()
+            .filter(|_| permissions.has_acl_rules() || permissions.role() == Role::Reader)
     }
 
     /// The user's key and channel patterns, if it has them in place of grants.

@@ -34,6 +34,7 @@ struct UsersPage {
 struct Row {
     name: String,
     has_password: bool,
+    has_acl_rules: bool,
     created: Moment,
     roles: Vec<Choice>,
     prefixes: String,
@@ -124,6 +125,7 @@ async fn render(context: &Context, visit: &Visit, notice: Option<Notice>) -> Res
         Row {
             name: user.name.to_string(),
             has_password: user.has_password,
+            has_acl_rules: user.permissions.has_acl_rules(),
             created: Moment::new(user.created_at, now),
             roles: roles(chosen.unwrap_or(user.permissions.role()), Role::Admin),
             prefixes: text.map_or_else(|| prefixes(&user.permissions), str::to_owned),

@@ -52,7 +52,7 @@ fn a_proof_cannot_be_replayed() {
     let (greeting, proof) =
         Stranger::at(address, move |call| elicit_proof(call, nonce, address)).results()[0];
     let _back = places.start(gone);
-    assert!(!Caller::greet_with(address, greeting).unwrap().is_served_after(&proof));
+    assert!(!Caller::greet_with(address, greeting).unwrap().gets_served_after(&proof));
 }
 
 /// Goal: a stranger that returns the caller's own proof gets no message.
@@ -77,7 +77,7 @@ fn a_proof_cannot_be_relayed() {
         let stranger = Stranger::at(address, move |call| {
             let relayed = Caller::greet_with(target, read(call)?)?;
             send_challenge(call, relayed.nonce, &claimed.to_string())?;
-            Ok(read::<32>(call).is_ok_and(|proof| relayed.is_served_after(&proof)))
+            Ok(read::<32>(call).is_ok_and(|proof| relayed.gets_served_after(&proof)))
         });
         assert!(!stranger.results().contains(&true), "as {claimed}");
     }

@@ -84,7 +84,7 @@ impl Caller {
     }
 
     /// Whether the node opens a stream after this proof.
-    pub(super) fn is_served_after(mut self, proof: &[u8]) -> bool {
+    pub(super) fn gets_served_after(mut self, proof: &[u8]) -> bool {
         self.send(proof);
         opens_stream(&mut self.stream, None)
     }
@@ -99,7 +99,7 @@ pub(super) fn connect(node: SocketAddr) -> io::Result<TcpStream> {
 pub(super) fn accepts(node: SocketAddr, secret: &str) -> bool {
     let caller = Caller::greet(node);
     let proof = caller.proof(secret, 1);
-    caller.is_served_after(&proof)
+    caller.gets_served_after(&proof)
 }
 
 /// Whether the node opens a framed stream that carries this secret, or none.

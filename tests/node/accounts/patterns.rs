@@ -157,7 +157,8 @@ fn named_commands_make_no_admin() {
 #[test]
 fn tokens_and_http_follow_the_patterns() {
     let (_directory, mut node) = alone(&[]);
-    let mut admin = root(node.redis_address());
+    let address = node.redis_address();
+    let mut admin = root(address);
     add(&mut admin, "shop", "~shop:* &* +@all +slowlog");
     add(&mut admin, "cache", "~*:cache:* &news +@all");
     let session = Holder::of_session(&try_log_in(&node, "shop", "shop-password"));
@@ -165,6 +166,16 @@ fn tokens_and_http_follow_the_patterns() {
         |holder: &Holder, key| holder.send_with(&node, "PUT", &format!("/v1/kv/{key}"), &[], b"v").status;
     assert_eq!([put(&session, "shop:1"), put(&session, "other")], [201, 403]);
     assert_eq!(session.send(&node, "GET", "/v1/users").status, 403);
+
+    add(&mut admin, "look", "%R~shop:* &* +@all -@admin -@write");
+    let look = Holder::of_session(&try_log_in(&node, "look", "look-password"));
+    assert_eq!(look.send(&node, "GET", "/v1/kv/shop:1").status, 200);
+    user(address, "look").check(&[("PUBLISH room m", "0"), ("BITFIELD shop:1 GET u8 0", NO_COMMAND)]);
+
+    let root = Holder::of_session(&try_log_in(&node, "root", "root-password"));
+    let has_rules =
+        |name| root.send(&node, "GET", &format!("/v1/users/{name}")).json()["has_acl_rules"].clone();
+    assert_eq!(["shop", "cache"].map(has_rules), [false, true]);
 
     let cache = token(&node, "cache", json!({}));
     assert_eq!(put(&cache, "a:cache:1"), 401);
@@ -198,8 +209,9 @@ fn patterns_have_limits() {
     add(&mut admin, "wide", &format!("+get{}", many(1_000, 30)));
     admin.check(&[
         (&format!("ACL SETUSER wide{}", many(25, 2)), "-ERR a user may have at most 1024"),
-        (&format!("ACL SETUSER wide{}", many(1, 1_000)), "-ERR the key and channel patterns of a user"),
-        (&format!("ACL SETUSER slow ~*{}", "a".repeat(1_025)), "-ERR the patterns of a user may have"),
+        (&format!("ACL SETUSER wide{}", many(2, 500)), "-ERR the key and channel patterns of a user"),
+        (&format!("ACL SETUSER slow &*{}", "a".repeat(1_025)), "-ERR the patterns of a user may have"),
+        (&format!("ACL SETUSER long{}", many(1, 512)), "-ERR a key pattern may have at most 512"),
         ("SAVE", "OK"),
     ]);
     node.kill();
