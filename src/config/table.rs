@@ -329,7 +329,8 @@ table! {
     }
 
     watch: Watch {
-        /// Memory for recent events, from which watchers resume or catch up; by default smaller on a small node
+        /// Memory for recent events, from which watchers resume or catch up; the keys that eviction rules protect
+        /// get as much again; by default smaller on a small node
         buffer_bytes: u64 = "16MiB", size(64 << 10..=64 << 30);
         // Fewer than `http.max_connections`, so that watchers leave connections to other requests.
         /// Maximum number of watches on this node

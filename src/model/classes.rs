@@ -134,7 +134,19 @@ impl EvictionRules {
 
     /// The prefix of the rule that applies to a key. It is empty without one.
     pub(crate) fn prefix(&self, database: Database, key: &[u8]) -> &[u8] {
-        self.scoped.rule(database, key).map_or(&[], |rule| &rule.scope.prefix)
+        self.scope(database, key).map_or(&[], |scope| &scope.prefix)
+    }
+
+    /// The scope of the rule that applies to a key.
+    pub(crate) fn scope(&self, database: Database, key: &[u8]) -> Option<&KeyScope> {
+        self.scoped.rule(database, key).map(|rule| &rule.scope)
+    }
+
+    /// The scope of the rule that applies to all keys with a prefix, if one does.
+    pub(crate) fn sole_scope(&self, database: Database, prefix: &[u8]) -> Option<&KeyScope> {
+        let is_narrower = |other: &Bytes| other.len() > prefix.len() && other.starts_with(prefix);
+        let is_divided = self.scoped.in_database(database).any(|rule| is_narrower(&rule.scope.prefix));
+        self.scope(database, prefix).filter(|_| !is_divided)
     }
 
     /// All rules, in the order in which they apply.

@@ -58,6 +58,11 @@ impl KeyScope {
         self.database.is_none_or(|own| other.database == Some(own)) && other.prefix.starts_with(&self.prefix)
     }
 
+    /// Whether its prefix begins with that of `other`, in a database that both have.
+    pub(crate) fn is_within(&self, other: &KeyScope) -> bool {
+        self.prefix.starts_with(&other.prefix) && self.database.is_none_or(|own| other.has_database(own))
+    }
+
     pub(crate) fn check(&self) -> Result<(), String> {
         if self.prefix.len() > MAX_RULE_PREFIX_BYTES {
             return Err(format!("the prefix of a rule may have at most {MAX_RULE_PREFIX_BYTES} bytes"));
@@ -65,7 +70,7 @@ impl KeyScope {
         Ok(())
     }
 
-    pub(super) fn has_database(&self, database: Database) -> bool {
+    pub(crate) fn has_database(&self, database: Database) -> bool {
         self.database.is_none_or(|own| own == database)
     }
 }

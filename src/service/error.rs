@@ -118,7 +118,7 @@ pub enum Error {
     Internal,
     /// The node does not have the events after a position.
     #[error(
-        "the position is too old, precedes a swap of the database or belongs to another cluster: scan again, and watch from the scan's position"
+        "the position is too old, precedes a swap of the database or belongs to another cluster: scan again, and watch from the scan's position; after `kvorum evict rule --prefix PREFIX never`, writes to other keys no longer end the positions of a prefix"
     )]
     Compacted,
     /// The operation does not work on the type that the key holds.

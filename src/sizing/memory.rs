@@ -39,7 +39,7 @@ const BYTES_PER_CORE: u64 = 64 * MIB;
 pub(crate) struct MemorySizes {
     /// The recent entries of the log.
     pub(crate) cache_bytes: u64,
-    /// The recent events.
+    /// The recent events. The events of protected keys may take as much again.
     pub(crate) feed_bytes: u64,
     /// The same until the first client reads them.
     pub(crate) unread_feed_bytes: u64,

@@ -254,6 +254,11 @@ impl Effects {
         });
     }
 
+    /// Notes that an eviction rule may protect the key of the latest removal.
+    pub(super) fn mark_protected(&mut self) {
+        self.events.iter_mut().for_each(EventBuffer::mark_protected);
+    }
+
     /// Notes that the latest removal has evicted a `last` key.
     pub(super) fn mark_last_class(&mut self) {
         if let Some(entry) = self.removals.last_mut() {

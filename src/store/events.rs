@@ -8,7 +8,7 @@ use bytes::Bytes;
 
 use super::keyspace::Revision;
 use crate::model::limits::MAX_VALUE_BYTES;
-use crate::model::{Cause, Database, Kind, Message, Notifications, Signal, Timestamp, Version};
+use crate::model::{Cause, Class, Database, Kind, Message, Notifications, Signal, Timestamp, Version};
 use crate::store::keyspace::Record;
 
 /// Bytes of each buffer that are kept for the next entry.
@@ -27,9 +27,10 @@ pub(crate) struct EventBuffer {
     messages: Vec<(Message, Option<Bytes>)>,
     /// Each origin, with the number of its first header.
     origins: Vec<(usize, u64)>,
+    maybe_protected: Vec<usize>,
 }
 
-/// The events of an applied entry.
+/// The events of an applied entry, or [some](Events::select) of them.
 pub(crate) struct Events {
     /// The time of the entry. The store leaves it 0.
     pub(crate) at: Timestamp,
@@ -39,6 +40,11 @@ pub(crate) struct Events {
     retained_bytes: usize,
     messages: Box<[(Message, Option<Bytes>)]>,
     origins: Box<[(usize, u64)]>,
+    maybe_protected: Box<[usize]>,
+    /// The number of each header among all events of the entry. Empty if these are all.
+    ordinals: Box<[usize]>,
+    /// The number of all events of the entry.
+    total: usize,
 }
 
 /// An event without its key and value.
@@ -69,9 +75,11 @@ enum Value {
     Shared(u32),
 }
 
+#[derive(Clone)]
 enum Shared {
     Whole(Bytes),
-    Spliced(Arc<Revision>),
+    /// With the length of the string.
+    Spliced(Arc<Revision>, usize),
 }
 
 impl EventBuffer {
@@ -85,7 +93,10 @@ impl EventBuffer {
             Some(shared) if shared.len() as u64 > MAX_VALUE_BYTES => Value::None,
             Some(shared) => {
                 let revision = record.long().and_then(|long| long.revision(shared, &self.retained_bytes));
-                self.shared.push(revision.map_or_else(|| Shared::Whole(shared.clone()), Shared::Spliced));
+                self.shared.push(revision.map_or_else(
+                    || Shared::Whole(shared.clone()),
+                    |revision| Shared::Spliced(revision, shared.len()),
+                ));
                 Value::Shared(self.shared.len() as u32 - 1)
             }
             None => {
@@ -94,6 +105,14 @@ impl EventBuffer {
             }
         };
         self.headers.push(Header { deadline: record.deadline(), value, ..header });
+        if record.class() != Class::Normal {
+            self.mark_protected();
+        }
+    }
+
+    /// Notes that an eviction rule may protect the key of the latest event.
+    pub(super) fn mark_protected(&mut self) {
+        self.maybe_protected.push(self.headers.len() - 1);
     }
 
     pub(super) fn push_removal(
@@ -110,6 +129,7 @@ impl EventBuffer {
     pub(super) fn push_swap(&mut self, database: Database, revision: Version) {
         let header = self.push(Cause::Clear, (database, &[]), Kind::String, revision);
         self.headers.push(Header { is_swap: true, ..header });
+        self.mark_protected();
     }
 
     pub(super) fn push_signal(&mut self, setting: Notifications, signal: &Signal) {
@@ -183,6 +203,9 @@ impl EventBuffer {
             retained_bytes: self.retained_bytes.swap(0, Ordering::Relaxed),
             messages: std::mem::take(&mut self.messages).into(),
             origins,
+            maybe_protected: std::mem::take(&mut self.maybe_protected).into(),
+            ordinals: Box::default(),
+            total: self.headers.len(),
         };
         self.headers.clear();
         self.headers.shrink_to(KEPT_BYTES / size_of::<Header>());
@@ -195,6 +218,66 @@ impl EventBuffer {
 impl Events {
     pub(crate) fn headers(&self) -> &[Header] {
         &self.headers
+    }
+
+    /// The number of events in the whole entry.
+    pub(crate) fn total(&self) -> usize {
+        self.total
+    }
+
+    /// The headers from an ordinal on, each with its ordinal.
+    pub(crate) fn numbered(&self, from: usize) -> impl Iterator<Item = (usize, &Header)> {
+        let first = if self.ordinals.is_empty() {
+            from
+        } else {
+            self.ordinals.partition_point(|ordinal| *ordinal < from)
+        };
+        let headers = self.headers.iter().enumerate().skip(first);
+        headers.map(|(at, header)| (self.ordinals.get(at).copied().unwrap_or(at), header))
+    }
+
+    /// The ordinals of the flushes, the swaps, and the events of all keys that an eviction rule protects. There may be others.
+    pub(crate) fn maybe_protected(&self) -> &[usize] {
+        &self.maybe_protected
+    }
+
+    /// A copy of the events with these ascending ordinals. The last one of each transaction ends it.
+    pub(crate) fn select(&self, ordinals: Vec<usize>) -> Events {
+        let inline_bytes = |header: &Header| match header.value {
+            Value::Inline(length) => usize::from(header.key_length) + length as usize,
+            Value::None | Value::Shared(_) => usize::from(header.key_length),
+        };
+        let mut arena = Vec::with_capacity(ordinals.iter().map(|at| inline_bytes(&self.headers[*at])).sum());
+        let (mut shared, mut retained_bytes) = (Vec::new(), 0);
+        let copy = |(number, &ordinal): (usize, &usize)| {
+            let mut header = self.headers[ordinal];
+            let key_start = std::mem::replace(&mut header.key_start, arena.len());
+            arena.extend_from_slice(&self.arena[key_start..][..inline_bytes(&header)]);
+            if let Value::Shared(index) = &mut header.value {
+                let value = self.shared[*index as usize].clone();
+                // The copy outlasts the events that count the memory of revisions.
+                retained_bytes += if let Shared::Spliced(_, length) = value { length } else { 0 };
+                *index = shared.len() as u32;
+                shared.push(value);
+            }
+            let next = ordinals.get(number + 1).copied().unwrap_or(self.total);
+            header.ends_transaction =
+                self.headers[ordinal..next].iter().any(|between| between.ends_transaction);
+            header
+        };
+        let headers = ordinals.iter().enumerate().map(copy).collect();
+        Events {
+            at: self.at,
+            headers,
+            arena: arena.into(),
+            shared: shared.into(),
+            retained_bytes,
+            messages: Box::default(),
+            origins: Box::default(),
+            maybe_protected: Box::default(),
+            ordinals: ordinals.into(),
+            total: self.total,
+        }
     }
 
     /// The messages. A keyspace notification comes with its key.
@@ -226,7 +309,7 @@ impl Events {
             Value::Inline(length) => Some(self.arena.slice(start..start + length as usize)),
             Value::Shared(index) => Some(match &self.shared[index as usize] {
                 Shared::Whole(string) => string.clone(),
-                Shared::Spliced(revision) => revision.string(),
+                Shared::Spliced(revision, _) => revision.string(),
             }),
         }
     }
@@ -239,6 +322,7 @@ impl Events {
         let texts: usize =
             self.messages.iter().map(|(message, _)| message.channel.len() + message.payload.len()).sum();
         let messages = size_of_val(&*self.messages) + size_of_val(&*self.origins) + texts;
-        size_of::<Events>() + size_of_val(&*self.headers) + self.arena.len() + shared + messages
+        let numbers = size_of_val(&*self.maybe_protected) + size_of_val(&*self.ordinals);
+        size_of::<Events>() + size_of_val(&*self.headers) + numbers + self.arena.len() + shared + messages
     }
 }

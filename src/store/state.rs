@@ -348,6 +348,10 @@ impl Store {
             Version(record.version()),
             reason,
         );
+        // A key may still have the class of earlier rules.
+        if record.class() != Class::Normal || self.is_reclassifying() {
+            effects.mark_protected();
+        }
         let (setting, key) = (self.registry.notifications(), (place.database, record.key()));
         match reason {
             Reason::Expired => {
@@ -387,6 +391,7 @@ impl Store {
             Version(version),
             Reason::Expired,
         );
+        effects.mark_protected();
     }
 
     /// Replaces a keyspace by an empty one, in O(1) whatever its size. Returns how many keys there were.
@@ -398,6 +403,7 @@ impl Store {
         }
         self.revision += 1;
         effects.push_removal((database, &[]), Kind::String, Version(self.revision), Reason::Cleared);
+        effects.mark_protected();
         let Some(old) = self.databases.take(database) else { return 0 };
         let keys = old.totals.keys - u64::from(old.tallies.hidden.keys);
         effects.changes.cleared += keys;

@@ -140,6 +140,8 @@ impl Replica {
         let readings = Readings::of(&store);
         let (shard, is_sharded) =
             (watch::Sender::new(store.shard().cloned()), store.shard().is_some().into());
+        let feed = Arc::new(Feed::new(last_index));
+        follow_rules(&feed, &store);
         let (store, applied) = (RwLock::new(store), Mutex::new(applied));
         let (refusal, state_machine_gone, progress) =
             (OnceLock::new(), CancellationToken::new(), Notify::new());
@@ -154,7 +156,7 @@ impl Replica {
             removals: Arc::new(Removals::after(last_index)),
             blocked: Arc::default(),
             stream_ends: Arc::default(),
-            feed: Arc::new(Feed::new(last_index)),
+            feed,
             refusal,
             state_machine_gone,
             log,
@@ -327,6 +329,7 @@ impl Replica {
             self.stream_ends.note(events, &self.store);
             self.blocked.wake(events);
         }
+        follow_rules(&self.feed, &self.store.read());
         self.feed.push(id.index, events);
         self.publish(id);
     }
@@ -489,12 +492,18 @@ impl Replica {
             self.settlements.skip_to(last.leader_id.term);
             self.foreign.skip();
             self.feed.reset(last.index);
+            follow_rules(&self.feed, &self.store.read());
             self.stream_ends.clear();
             self.blocked.wake_all();
             self.publish(&last);
         }
         old
     }
+}
+
+/// Gives the feed the eviction rules of the store.
+fn follow_rules(feed: &Feed, store: &Store) {
+    feed.follow(store.registry().eviction_rules(), store.registry().eviction_hash());
 }
 
 #[cfg(test)]

@@ -7,7 +7,7 @@ use bytes::Bytes;
 
 use super::group::Group;
 use super::handle::Node;
-use crate::model::{Position, Timestamp};
+use crate::model::{Database, Position, Timestamp};
 use crate::raft::apply::{Compacted, FeedReader};
 use crate::store::Events;
 
@@ -30,8 +30,8 @@ impl EventFeed<'_> {
     }
 
     /// A reader of the events after `position`, which waits only for keys with `prefix`.
-    pub(crate) fn reader(self, prefix: Bytes, position: Position) -> FeedReader {
-        FeedReader::new(Arc::clone(&self.group.replica.feed), prefix, position)
+    pub(crate) fn reader(self, database: Database, prefix: Bytes, position: Position) -> FeedReader {
+        FeedReader::new(Arc::clone(&self.group.replica.feed), database, prefix, position)
     }
 
     /// Moves `index` to the next entry with events and returns them, or else to the end of the feed.

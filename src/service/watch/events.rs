@@ -97,7 +97,7 @@ impl Watch {
         {
             let start = reader.position();
             let mut count = usize::MAX;
-            for (ordinal, header) in events.headers().iter().enumerate().skip(start.ordinal) {
+            for (ordinal, header) in events.numbered(start.ordinal) {
                 seen += 1;
                 if header.is_swap && header.database == self.database {
                     return Err(Compacted);
@@ -109,7 +109,7 @@ impl Watch {
                         break;
                     }
                     let event = Event {
-                        position: start.after(ordinal + 1, events.headers().len()).into(),
+                        position: start.after(ordinal + 1, events.total()).into(),
                         cause: header.cause,
                         database: header.database,
                         kind: (header.cause != Cause::Clear).then_some(header.kind),

@@ -192,7 +192,7 @@ impl Watches {
         self.node.barrier(Consistency::Linearizable, deadline).await?;
         let end = self.node.feed().end();
         let start = if request.after.is_empty() { end } else { request.after.parse()? };
-        let mut reader = self.node.feed().reader(watch.keys.prefix(), start);
+        let mut reader = self.node.feed().reader(database, watch.keys.prefix(), start);
         reader.peek()?;
         let events = loop {
             let mut events =

@@ -99,8 +99,11 @@ impl Watcher {
             if start != start.first.into() || start.first.cluster != end.cluster {
                 return Err(Error::Compacted);
             }
-            let mut reader =
-                watches.node.feed().reader(Bytes::copy_from_slice(&request.keys.prefix()), start.first);
+            let mut reader = watches.node.feed().reader(
+                request.database,
+                Bytes::copy_from_slice(&request.keys.prefix()),
+                start.first,
+            );
             reader.peek()?;
             Source::Feed(reader)
         };

@@ -6,4 +6,5 @@ mod lifetime;
 mod manual;
 mod pages;
 mod positions;
+mod protected;
 pub(crate) mod support;

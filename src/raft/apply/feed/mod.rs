@@ -3,12 +3,14 @@
 //! ```text
 //! apply --push--> ring  [entry 41][entry 42][entry 45]     oldest entries are dropped at the limit
 //!           |            ^ floor             ^ reader      a reader is only a position
+//!           |--copy--> lanes, with the events of protected keys
 //!           '--wake--> parked readers, by key prefix
 //! ```
 //!
 //! Invariants:
 //!
-//! * The ring has the events of every applied entry from `floor` on. A reader before `floor` gets [`Compacted`].
+//! * The ring has the events of every applied entry from `floor` on. A reader before `floor` gets [`Compacted`],
+//!   unless one lane has all its keys.
 //! * An entry is pushed whole, before its index counts as applied. So the feed has everything that a read barrier
 //!   has waited for.
 //! * A reader that has caught up is parked. The first entry with a key of its prefix wakes it and becomes its position.
@@ -17,6 +19,7 @@
 //!
 //! The feed is in no snapshot. A start fills it from the log that it replays.
 
+mod lanes;
 mod parked;
 mod reader;
 mod ring;

@@ -6,12 +6,13 @@ use bytes::Bytes;
 use tokio::sync::oneshot::{self, Receiver};
 
 use super::ring::{Compacted, Feed};
-use crate::model::Position;
+use crate::model::{Database, Position};
 use crate::store::Events;
 
-/// Reads the feed in order. It may skip entries that have no key with its prefix.
+/// Reads the feed in order. It may skip the events of other databases, and of keys without its prefix.
 pub(crate) struct FeedReader {
     feed: Arc<Feed>,
+    database: Database,
     prefix: Bytes,
     position: Position,
     /// The ticket and the wake-up of a parked reader.
@@ -19,8 +20,8 @@ pub(crate) struct FeedReader {
 }
 
 impl FeedReader {
-    pub(crate) fn new(feed: Arc<Feed>, prefix: Bytes, position: Position) -> FeedReader {
-        FeedReader { feed, prefix, position, parked: None }
+    pub(crate) fn new(feed: Arc<Feed>, database: Database, prefix: Bytes, position: Position) -> FeedReader {
+        FeedReader { feed, database, prefix, position, parked: None }
     }
 
     /// The position of the next event.
@@ -28,7 +29,7 @@ impl FeedReader {
         self.position
     }
 
-    /// Moves the position to the next entry with events, and returns all events of that entry. Parks the reader if there
+    /// Moves the position to the next entry with events, and returns its events of that entry. Parks the reader if there
     /// is none.
     pub(crate) fn peek(&mut self) -> Result<Option<Arc<Events>>, Compacted> {
         let cluster = self.position.cluster;
@@ -42,7 +43,7 @@ impl FeedReader {
             (self.position, self.parked) = (Position::before(cluster, index), None);
         }
         let mut index = self.position.index;
-        if let Some(events) = ring.seek(&mut index)? {
+        if let Some(events) = ring.seek_prefix(self.database, &self.prefix, &mut index)? {
             if index > self.position.index {
                 self.position = Position::before(cluster, index);
             }
@@ -54,9 +55,9 @@ impl FeedReader {
         Ok(None)
     }
 
-    /// Moves the position past the first `count` of the `events` that [`FeedReader::peek`] returned.
+    /// Moves the position past the first `count` events of the entry whose `events` [`FeedReader::peek`] returned.
     pub(crate) fn advance(&mut self, events: &Events, count: usize) {
-        self.position = self.position.after(count, events.headers().len());
+        self.position = self.position.after(count, events.total());
     }
 
     /// Waits until [`FeedReader::peek`] may have events. Cancel safe.

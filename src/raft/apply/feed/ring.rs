@@ -6,13 +6,11 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use tokio::time::{Duration, Instant};
 
+use super::lanes::{Lanes, cost};
 use super::parked::Parked;
-use crate::model::{Cause, Timestamp};
+use crate::model::{Cause, Database, EvictionRules, Timestamp};
 use crate::sizing::MAX_FEED_BYTES;
 use crate::store::Events;
-
-/// Memory of an entry beside its events: the place in the ring, and the headers of its allocations.
-const ENTRY_OVERHEAD_BYTES: usize = 128;
 
 /// The ring grows by a long message for this time. Its readers would otherwise lose it, and all events before it.
 ///
@@ -34,6 +32,9 @@ pub(super) struct Ring {
     /// The index after the last applied entry.
     pub(super) end: u64,
     pub(super) parked: Parked,
+    lanes: Lanes,
+    /// The hash of the rules that the lanes follow.
+    rules_hash: u64,
     bytes: u64,
     max_bytes: u64,
     /// The size of the ring until it has its first reader.
@@ -69,18 +70,39 @@ impl Ring {
         *index = next.map_or(self.end, |(found, _)| *found);
         Ok(next.map(|(_, events)| Arc::clone(events)))
     }
+
+    /// As [`Ring::seek`], for a reader of the keys with a prefix. Before the floor, it gets only their events from a lane.
+    pub(super) fn seek_prefix(
+        &mut self,
+        database: Database,
+        prefix: &[u8],
+        index: &mut u64,
+    ) -> Result<Option<Arc<Events>>, Compacted> {
+        if *index < self.floor
+            && let Some(lane) = self.lanes.covering(database, prefix, *index)
+        {
+            if let Some((found, events)) = lane.seek(*index) {
+                *index = *found;
+                return Ok(Some(Arc::clone(events)));
+            }
+            *index = self.end;
+        }
+        self.seek(index)
+    }
 }
 
 impl Feed {
     /// The feed of a store that has applied the entry at `index`.
     pub(crate) fn new(index: u64) -> Feed {
-        let (entries, parked) = Default::default();
+        let (entries, parked, lanes) = Default::default();
         let (floor, end) = (index + 1, index + 1);
         Feed(Mutex::new(Ring {
             entries,
             floor,
             end,
             parked,
+            lanes,
+            rules_hash: 0,
             bytes: 0,
             max_bytes: MAX_FEED_BYTES,
             max_unread_bytes: Some(MAX_FEED_BYTES),
@@ -95,16 +117,26 @@ impl Feed {
         first.map_or(ring.end, |(index, _)| *index)
     }
 
-    /// Sets the size of the ring, from the next event on.
+    /// Sets the size of the ring, which the lanes have too, from the next event on.
     pub(crate) fn resize(&self, max_bytes: u64, max_unread_bytes: u64) {
         let mut ring = self.0.lock();
         ring.max_bytes = max_bytes;
         ring.max_unread_bytes = ring.max_unread_bytes.and(Some(max_unread_bytes));
     }
 
-    /// The memory of the events in the ring.
+    /// The memory of the events in the ring and in the lanes.
     pub(crate) fn bytes(&self) -> u64 {
-        self.0.lock().bytes
+        let ring = self.0.lock();
+        ring.bytes + ring.lanes.bytes()
+    }
+
+    /// Keeps a lane for each of these eviction rules. Call this before an entry that may have changed them is pushed.
+    pub(crate) fn follow(&self, rules: &EvictionRules, hash: u64) {
+        let mut ring = self.0.lock();
+        if std::mem::replace(&mut ring.rules_hash, hash) != hash {
+            let index = ring.end;
+            ring.lanes.follow(rules, index);
+        }
     }
 
     /// The index after the last applied entry.
@@ -137,6 +169,8 @@ impl Feed {
             ring.parked.wake_all(index);
         }
         ring.parked.wake(events.headers().iter().map(|header| events.key(header)), index);
+        let lane_bytes = ring.max_bytes;
+        ring.lanes.push(index, &events, lane_bytes, &mut dropped);
         ring.bytes += cost(&events);
         let max_bytes = ring.limit_with(&events);
         while ring.bytes > max_bytes
@@ -154,13 +188,10 @@ impl Feed {
         let mut ring = self.0.lock();
         let missed = ring.end;
         ring.parked.wake_all(missed);
-        let dropped = std::mem::take(&mut ring.entries);
+        let dropped = (std::mem::take(&mut ring.entries), std::mem::take(&mut ring.lanes));
+        ring.rules_hash = 0;
         (ring.floor, ring.end, ring.bytes) = (index + 1, index + 1, 0);
         drop(ring);
         drop(dropped);
     }
-}
-
-fn cost(events: &Events) -> u64 {
-    (events.bytes() + ENTRY_OVERHEAD_BYTES) as u64
 }

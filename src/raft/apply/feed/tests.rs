@@ -11,7 +11,8 @@ use super::parked::Parked;
 use super::ring::LONG_MESSAGE_TIME;
 use super::*;
 use crate::model::{
-    Command, Condition, Expiry, Key, Message, Mutation, Position, Round, Signal, Timestamp, Transaction,
+    Command, Condition, Database, Expiry, Key, Message, Mutation, Position, Round, Signal, Timestamp,
+    Transaction,
 };
 use crate::store::{Effects, Prebuilt, Store};
 
@@ -49,7 +50,12 @@ fn publish(feed: &Feed, at: Timestamp, bytes: usize) {
 }
 
 fn reader(feed: &Arc<Feed>, prefix: &'static str, index: u64, ordinal: usize) -> FeedReader {
-    FeedReader::new(Arc::clone(feed), prefix.into(), Position { cluster: 1, index, ordinal })
+    FeedReader::new(
+        Arc::clone(feed),
+        Database::DEFAULT,
+        prefix.into(),
+        Position { cluster: 1, index, ordinal },
+    )
 }
 
 /// The keys up to the end of the feed.

@@ -1,0 +1,131 @@
+//! The positions of a prefix that an eviction rule protects, beside the writes of a cache.
+
+use serde_json::{Value, json};
+
+use super::support::{SMALL_BUFFER, position, put, run, send, set_all};
+use crate::harness::Node;
+use crate::harness::layout::{alone, layouts};
+
+fn rule(node: &Node, class: &str, prefix: &str) {
+    send(node, "PUT", "/v1/eviction/rules", &json!({ "class": class, "prefix": prefix }));
+}
+
+/// Pushes all earlier events out of the buffer. In a test of shards, all these keys share the tag of the watched ones.
+fn overflow(node: &Node, prefix: &str) {
+    for _ in 0..3 {
+        put(node, &format!("{prefix}filler"), &[b'x'; 40 << 10]);
+    }
+}
+
+/// Each change with the position after it, one to a page. `None` if the position is too old.
+fn changes(node: &Node, prefix: &str, after: &str) -> Option<Vec<(Value, String)>> {
+    let (mut found, mut after) = (Vec::new(), after.to_owned());
+    loop {
+        let response =
+            node.get(&format!("/v1/changes?prefix={prefix}&values=true&wait_ms=0&limit=1&after={after}"));
+        if response.status == 410 {
+            assert!(
+                response.json()["detail"].as_str().is_some_and(|text| text.contains("kvorum evict rule"))
+            );
+            return None;
+        }
+        let page = response.json();
+        let Some(change) = page["items"].get(0) else { return Some(found) };
+        after = page["position"].as_str().expect("a position").to_owned();
+        found.push((change.clone(), after.clone()));
+    }
+}
+
+/// Goal: a protected prefix has the same changes, transactions and positions before and after a cache overflows the buffer.
+#[test]
+fn a_protected_prefix_outlasts_the_cache() {
+    for node in layouts(&[SMALL_BUFFER]) {
+        rule(&node, "never", "cfg:");
+        rule(&node, "last", "jobs:");
+        let start = position(&node);
+        for number in 0..40 {
+            let key = |step: usize| {
+                format!(
+                    "{}:{{t}}{}",
+                    ["cfg", "page", "cfg", "jobs", "cfg"][(number + step) % 5],
+                    step * number % 3
+                )
+            };
+            let keys = [0, 1, 3].map(key);
+            match number % 8 {
+                0..=2 => set_all(&node, &keys.each_ref().map(String::as_str)),
+                3 => _ = run(&node, 0, json!(["DEL", keys[0], keys[1], keys[2]])),
+                4 => _ = run(&node, 0, json!(["APPEND", keys[0], "x".repeat(300)])),
+                5 => _ = run(&node, 0, json!(["SET", keys[0], "gone", "PXAT", 1])),
+                6 => _ = run(&node, 1, json!(["SET", keys[0], "elsewhere"])),
+                _ if number == 23 => _ = run(&node, 0, json!(["FLUSHDB"])),
+                _ => _ = run(&node, 0, json!(["EXPIRE", keys[0], 1_000])),
+            }
+        }
+        let read = |prefix| {
+            changes(&node, prefix, &start)
+                .map(|all| Vec::from_iter(all.into_iter().map(|(change, _)| change)))
+        };
+        let with_positions = changes(&node, "cfg:", &start).expect("the buffer has them");
+        let before = ["cfg:", "jobs:"].map(read);
+        assert!(with_positions.len() > 20);
+        overflow(&node, "page:%7Bt%7D");
+        assert_eq!((read("page:"), read("")), (None, None));
+        // The clears of two shards have no order.
+        let of_keys = |all: Option<Vec<Value>>| {
+            Vec::from_iter(all.expect("changes").into_iter().filter(|one| one["cause"] != "clear"))
+        };
+        let after = ["cfg:", "jobs:"].map(read);
+        assert_eq!(
+            after.each_ref().map(|all| all.as_ref().map(Vec::len)),
+            before.each_ref().map(|all| all.as_ref().map(Vec::len))
+        );
+        assert_eq!(after.map(of_keys), before.map(of_keys));
+        for (at, (_, position)) in with_positions.iter().enumerate().step_by(5) {
+            assert_eq!(
+                changes(&node, "cfg:", position).map(|rest| rest.len()),
+                Some(with_positions.len() - at - 1)
+            );
+        }
+    }
+}
+
+/// Goal: a watch gets every change or 410, also where rules are nested, new or removed, and beside a busy protected prefix.
+#[test]
+fn a_lane_has_all_changes_or_none() {
+    let (_directory, node) = alone(&[SMALL_BUFFER]);
+    let count = |prefix, after: &str| changes(&node, prefix, after).map(|found| found.len());
+    let unprotected = position(&node);
+    set_all(&node, &["cfg:app:old"]);
+    rule(&node, "never", "cfg:");
+    rule(&node, "normal", "cfg:tmp:");
+    rule(&node, "never", "jobs:");
+    let start = position(&node);
+    set_all(&node, &["cfg:app:1", "cfg:tmp:1", "jobs:1"]);
+    rule(&node, "last", "other:");
+    overflow(&node, "jobs:");
+    assert_eq!(
+        ["cfg:app:", "cfg:", "cfg:tmp:", "jobs:"].map(|prefix| count(prefix, &start)),
+        [Some(1), None, None, None]
+    );
+    assert_eq!(count("cfg:app:", &unprotected), None);
+
+    assert_eq!(node.send("DELETE", "/v1/eviction/rules?prefix=cfg:tmp:", &[], b"").status, 200);
+    assert_eq!(count("cfg:", &start), None);
+}
+
+/// Goal: a lane has the removal of a key that has not got the class of a new rule yet.
+#[test]
+fn a_new_rule_covers_older_keys_at_once() {
+    let (_directory, node) = alone(&[SMALL_BUFFER]);
+    let keys = Vec::from_iter((0..200_000).map(|number| format!("k{number}")));
+    keys.chunks(10_000).for_each(|keys| set_all(&node, &Vec::from_iter(keys.iter().map(String::as_str))));
+    set_all(&node, &["cfg:late"]);
+    let start = position(&node);
+    rule(&node, "never", "cfg:");
+    let protected = position(&node);
+    run(&node, 0, json!(["DEL", "cfg:late"]));
+    overflow(&node, "page:");
+    assert_eq!(changes(&node, "cfg:", &protected).map(|found| found.len()), Some(1));
+    assert!(changes(&node, "cfg:", &start).is_none_or(|found| found.len() == 1));
+}
