@@ -165,6 +165,8 @@ pub struct Check {
     pub key: ::prost::bytes::Bytes,
     #[prost(message, optional, tag = "2")]
     pub condition: ::core::option::Option<Condition>,
+    #[prost(bytes = "bytes", optional, tag = "3")]
+    pub value: ::core::option::Option<::prost::bytes::Bytes>,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct BatchResponse {
@@ -240,6 +242,8 @@ pub struct WatchRequest {
     pub values: bool,
     #[prost(uint32, tag = "5")]
     pub database: u32,
+    #[prost(bool, tag = "6")]
+    pub skip_ttl_only: bool,
     #[prost(oneof = "watch_request::Keys", tags = "1, 2")]
     pub keys: ::core::option::Option<watch_request::Keys>,
 }
@@ -279,6 +283,8 @@ pub struct Event {
     pub database: u32,
     #[prost(enumeration = "Type", tag = "9")]
     pub r#type: i32,
+    #[prost(bool, tag = "10")]
+    pub ttl_only: bool,
 }
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]

@@ -91,6 +91,7 @@ fn event(event: Event) -> pb::Event {
         expires_at: event.deadline.map(|at| at.0),
         position: event.position.to_string(),
         more: event.more,
+        ttl_only: event.is_ttl_only,
         database: event.database.number().into(),
         r#type: event.kind.map_or(pb::Type::Unspecified, value_type).into(),
     }

@@ -74,7 +74,13 @@ pub(super) fn watch(request: pb::WatchRequest) -> Result<Watch, Error> {
         Some(watch_request::Keys::Key(key)) => WatchKeys::Key(Key::new(key)?),
     };
     let after = (!request.after.is_empty()).then(|| request.after.parse()).transpose()?;
-    Ok(Watch { database: Database::new(request.database)?, keys, after, values: request.values })
+    Ok(Watch {
+        database: Database::new(request.database)?,
+        keys,
+        after,
+        values: request.values,
+        skips_ttl_only: request.skip_ttl_only,
+    })
 }
 
 fn step(step: pb::Step) -> Result<Step, Error> {
@@ -87,12 +93,13 @@ fn step(step: pb::Step) -> Result<Step, Error> {
         | Operation::Expire(pb::ExpireRequest { database: 1.., .. }) => {
             return Err(invalid("a step takes no database: set that of the batch"));
         }
-        Operation::Check(pb::Check { condition: None, .. }) => {
-            return Err(invalid("a check requires a condition"));
+        Operation::Check(pb::Check { key, condition: None, value: Some(value) }) => {
+            Step::Check(Check::of_value(Key::new(key)?, value))
         }
-        Operation::Check(check) => {
-            Step::Check(Check { key: Key::new(check.key)?, condition: condition(check.condition)? })
+        Operation::Check(check) if check.condition.is_some() == check.value.is_some() => {
+            return Err(invalid("a check requires a condition or a value, but not both"));
         }
+        Operation::Check(check) => Step::Check(Check::new(Key::new(check.key)?, condition(check.condition)?)),
         Operation::Get(pb::GetRequest { key, consistency: 0, .. }) => Step::Get(Key::new(key)?),
         Operation::Get(_) => return Err(invalid("a batch is always linearizable: do not set consistency")),
         Operation::Put(put) => Step::Set {

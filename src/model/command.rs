@@ -217,12 +217,42 @@ pub enum Mode {
 }
 
 /// A transaction runs only if this condition on a key holds (WATCH, `check`).
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq)]
 pub struct Check {
     /// The key.
     pub key: Key,
     /// The condition.
     pub condition: Condition,
+    /// The string that the key must also have. Needs [`Level::ACCESS`].
+    pub value: Option<Bytes>,
+}
+
+impl Check {
+    /// A check that compares no value.
+    pub fn new(key: Key, condition: Condition) -> Check {
+        Check { key, condition, value: None }
+    }
+
+    /// A check that the key is a string with this value.
+    pub fn of_value(key: Key, value: Bytes) -> Check {
+        Check { key, condition: Condition::String, value: Some(value) }
+    }
+
+    fn size(&self) -> usize {
+        self.key.as_bytes().len() + self.value.as_ref().map_or(0, Bytes::len)
+    }
+}
+
+/// Shows only the length of a value, and nothing without one, because golden files hold this text.
+impl fmt::Debug for Check {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut fields = f.debug_struct("Check");
+        fields.field("key", &self.key).field("condition", &self.condition);
+        if let Some(value) = &self.value {
+            fields.field("value_bytes", &value.len());
+        }
+        fields.finish()
+    }
 }
 
 /// Commands that travel together.
@@ -258,7 +288,7 @@ impl Transaction {
 
     /// Bytes of keys and values in checks and commands.
     pub fn size(&self) -> usize {
-        let checks: usize = self.checks.iter().map(|check| check.key.as_bytes().len()).sum();
+        let checks: usize = self.checks.iter().map(Check::size).sum();
         checks + self.commands.iter().map(Command::size).sum::<usize>()
     }
 

@@ -30,7 +30,8 @@ impl Level {
     pub(crate) const LONG_VALUES: Level = Level(8);
     /// Adds keys above 4,096 bytes.
     pub(crate) const LONG_KEYS: Level = Level(9);
-    /// Adds the patterns of Redis's ACL rules, and the raise of a shard's revision. Members no longer send the secret.
+    /// Adds the patterns of Redis's ACL rules, checks of a value, and the raise of a shard's revision. Members no longer
+    /// send the secret.
     pub const ACCESS: Level = Level(10);
 
     /// The lowest level at which a node takes writes: that of the previous release. A node raises older data to it.

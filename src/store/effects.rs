@@ -254,6 +254,11 @@ impl Effects {
         });
     }
 
+    /// Notes that the latest write has changed only the deadline.
+    pub(super) fn mark_ttl_only(&mut self) {
+        self.events.iter_mut().for_each(EventBuffer::mark_ttl_only);
+    }
+
     /// Notes that an eviction rule may protect the key of the latest removal.
     pub(super) fn mark_protected(&mut self) {
         self.events.iter_mut().for_each(EventBuffer::mark_protected);

@@ -60,6 +60,8 @@ pub(crate) struct Header {
     pub(crate) ends_transaction: bool,
     /// Whether a clear stands for a swap. The database then has other keys, for which there are no events.
     pub(crate) is_swap: bool,
+    /// Whether a put has changed only the deadline.
+    pub(crate) is_ttl_only: bool,
     key_start: usize,
     key_length: u16,
     value: Value,
@@ -108,6 +110,11 @@ impl EventBuffer {
         if record.class() != Class::Normal {
             self.mark_protected();
         }
+    }
+
+    /// Notes that the latest put has changed only the deadline.
+    pub(super) fn mark_ttl_only(&mut self) {
+        self.headers.last_mut().into_iter().for_each(|header| header.is_ttl_only = true);
     }
 
     /// Notes that an eviction rule may protect the key of the latest event.
@@ -176,6 +183,7 @@ impl EventBuffer {
             deadline,
             ends_transaction: false,
             is_swap: false,
+            is_ttl_only: false,
             key_start,
             key_length,
             value,

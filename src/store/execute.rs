@@ -196,6 +196,7 @@ impl Store {
             }
             Decision::Restamp(deadline) => {
                 let version = self.restamp(target, deadline, InPlace::Keep, effects);
+                effects.mark_ttl_only();
                 Outcome::Written { version, created: false, deadline }
             }
             Decision::Vanish(deadline) => self.vanish(target, deadline, effects),

@@ -67,7 +67,9 @@ impl Store {
         let record = self.databases.record(&check.key);
         let current = record.filter(|record| !record.is_expired(self.now)).map(Current::from);
         let version = Version(current.as_ref().map_or(0, |current| current.version));
-        (!holds(check.condition, current)).then_some(version)
+        let string = current.as_ref().and_then(|current| current.value);
+        let has_value = check.value.as_deref().is_none_or(|value| string == Some(value));
+        (!(has_value && holds(check.condition, current))).then_some(version)
     }
 
     /// Judges a transaction of mode `multi` or `all` whose checks hold, and makes the room that it needs.

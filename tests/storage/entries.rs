@@ -133,10 +133,7 @@ fn samples() -> Vec<(&'static str, Vec<LogEntry>)> {
                     entry(vec![Transaction {
                         mode,
                         principal: Principal::Anonymous,
-                        checks: vec![Check {
-                            key: key("watched"),
-                            condition: Condition::Version(Version::ABSENT),
-                        }],
+                        checks: vec![Check::new(key("watched"), Condition::Version(Version::ABSENT))],
                         commands: vec![set(Expiry::Never, Condition::Always), delete(Condition::Always)],
                     }])
                 })

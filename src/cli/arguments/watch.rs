@@ -22,6 +22,9 @@ pub(crate) struct Watch {
     /// Include the values of strings
     #[arg(long)]
     pub(crate) values: bool,
+    /// Leave out changes of the TTL alone, such as the renewals of a lock
+    #[arg(long)]
+    pub(crate) skip_ttl_only: bool,
     #[command(flatten)]
     pub(crate) database: Database,
     #[command(flatten)]

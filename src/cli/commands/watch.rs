@@ -67,12 +67,13 @@ impl Session<'_> {
     }
 
     fn request(&self) -> Call<'static> {
-        let Watch { key, prefix, values, database, .. } = self.watch;
+        let Watch { key, prefix, values, skip_ttl_only, database, .. } = self.watch;
         let mut query = database.select(Vec::new());
         query.extend(key.as_ref().map(|key| ("key", encoded(key))));
         query.extend(prefix.as_ref().map(|prefix| ("prefix", encoded(prefix))));
         query.extend(self.position.as_ref().map(|position| ("after", encoded(position.as_ref()))));
         query.extend(values.then(|| ("values", "true".to_owned())));
+        query.extend(skip_ttl_only.then(|| ("skip_ttl_only", "true".to_owned())));
         let path = "/v1/watch".to_owned();
         Call { method: "GET", path, query, read_timeout: Some(READ_TIMEOUT), ..Call::default() }
     }
@@ -137,7 +138,8 @@ fn readable(change: &Value) -> String {
     let deadline = change["expires_at"].as_i64().and_then(DateTime::from_timestamp_millis);
     let deadline = deadline.map(|at| format!(", expires {}", at.to_rfc3339_opts(SecondsFormat::Secs, true)));
     let (value, deadline) = (value.unwrap_or_default(), deadline.unwrap_or_default());
-    format!("{cause:6}  {key}{value}  (version {}{deadline})\n", change["version"])
+    let mark = if change["ttl_only"] == true { ", TTL only" } else { "" };
+    format!("{cause:6}  {key}{value}  (version {}{mark}{deadline})\n", change["version"])
 }
 
 #[cfg(test)]

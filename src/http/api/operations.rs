@@ -108,7 +108,7 @@ operations! {
     /// Does several steps or none.
     Batch, "batch", true,
         [InvalidArgument, Unauthenticated, KeyTooLarge, ValueTooLarge, BodyTooLarge, NotAnInteger, PreconditionFailed,
-         UnsupportedMediaType, RequestTimeout, NotAcceptable, OutOfMemory, OutOfDisk, WrongType, CrossSlot,
+         UnsupportedMediaType, RequestTimeout, NotAcceptable, OutOfMemory, OutOfDisk, Conflict, WrongType, CrossSlot,
          NoLeader, Overloaded, Unavailable, UnknownOutcome];
     /// Runs a Redis command.
     RunCommand, "runCommand", true,

@@ -48,6 +48,8 @@ impl Watches {
         after: Param<After>,
         /// Includes the value in each `put` of a string.
         values: Param<bool>,
+        /// Leaves out the changes with `ttl_only`, such as the renewals of a lock.
+        skip_ttl_only: Param<bool>,
         /// Ends the response after this many milliseconds. Omit it to watch until the client disconnects.
         duration_ms: Param<Option<Ttl>>,
         /// Overrides `after`. Browsers send it when they reconnect.
@@ -57,7 +59,8 @@ impl Watches {
     ) -> Result<Events, Failure<WatchChanges>> {
         let keys = watched(key.0, prefix.0)?;
         let after = last_event_id.0.0.or(after.0.0);
-        let watch = Watch { database: database.0, keys, after, values: values.0 };
+        let watch =
+            Watch { database: database.0, keys, after, values: values.0, skips_ttl_only: skip_ttl_only.0 };
         let duration = duration_ms.0.map(|duration| Duration::from_millis(duration.millis()));
         let watcher = self.0.gate.watch(&caller, watch).await?;
         Ok(Events { watcher, texts: self.0.event_texts.join(), duration })
@@ -89,6 +92,8 @@ impl Watches {
         after: Param<After>,
         /// Includes the value in each `put` of a string.
         values: Param<bool>,
+        /// Leaves out the changes with `ttl_only`, such as the renewals of a lock.
+        skip_ttl_only: Param<bool>,
         /// Maximum time to wait for the first change, in milliseconds. Keep it below the timeouts of client and proxy.
         wait_ms: Param<Wait>,
         /// Maximum number of changes to return.
@@ -96,7 +101,13 @@ impl Watches {
         coding: Coding,
     ) -> Result<ChangesPage, Failure<GetChanges>> {
         let keys = watched(key.0, prefix.0)?;
-        let watch = Watch { database: database.0, keys, after: after.0.0, values: values.0 };
+        let watch = Watch {
+            database: database.0,
+            keys,
+            after: after.0.0,
+            values: values.0,
+            skips_ttl_only: skip_ttl_only.0,
+        };
         let watcher = self.0.gate.watch(&caller, watch).await?;
         Ok(ChangesPage(coding, watcher.page(limit.0.0, wait_ms.0.0).await?))
     }

@@ -147,6 +147,10 @@ struct CheckStep {
     version: Option<u64>,
     /// Requires that the key exists (true) or does not exist (false).
     present: Option<bool>,
+    /// Requires that the key is a string with this value. Unlike the version, the value outlasts a change of the TTL.
+    value: Option<Text>,
+    /// Base64-encoded required value.
+    value_base64: Option<Base64<Vec<u8>>>,
 }
 
 /// The steps in a document. An error names the step.
@@ -178,7 +182,7 @@ const FIELDS: [(&str, &[&str]); 7] = [
     ("incr", &["by", "ttl_ms"]),
     ("expire", &["ttl_ms", "expires_at"]),
     ("persist", &[]),
-    ("check", &["version", "present"]),
+    ("check", &["version", "present", "value", "value_base64"]),
 ];
 
 fn step(document: Value) -> Result<Step, Refusal> {
@@ -232,15 +236,20 @@ impl StepBody {
             StepBody::Persist(persist) => {
                 Step::Expire { key: key(persist.key, persist.key_base64)?, expiry: Expiry::Never }
             }
-            StepBody::Check(check) => Step::Check(Check {
-                key: key(check.key, check.key_base64)?,
-                condition: match (check.version, check.present) {
-                    (Some(version), None) => Condition::Version(Version(version)),
-                    (None, Some(true)) => Condition::Present,
-                    (None, Some(false)) => Condition::Absent,
-                    _ => return Err(Refusal::invalid("check requires exactly one of version and present")),
-                },
-            }),
+            StepBody::Check(check) => Step::Check(check.check()?),
+        })
+    }
+}
+
+impl CheckStep {
+    fn check(self) -> Result<Check, Refusal> {
+        let key = key(self.key, self.key_base64)?;
+        Ok(match (self.version, self.present, self.value.is_some() || self.value_base64.is_some()) {
+            (Some(version), None, false) => Check::new(key, Condition::Version(Version(version))),
+            (None, Some(true), false) => Check::new(key, Condition::Present),
+            (None, Some(false), false) => Check::new(key, Condition::Absent),
+            (None, None, true) => Check::of_value(key, one_of("value", self.value, self.value_base64)?),
+            _ => return Err(Refusal::invalid("check requires exactly one of version, present and value")),
         })
     }
 }

@@ -105,6 +105,7 @@ mod tests {
             version: Version(index),
             value: None,
             deadline: None,
+            is_ttl_only: false,
             more: false,
         }
     }

@@ -58,6 +58,9 @@ pub(super) struct EventBody {
     /// Set for a `put` of a key with a TTL: expiration time in Unix milliseconds.
     #[oai(skip_serializing_if_is_none)]
     expires_at: Option<u64>,
+    /// True if a `put` has changed only the TTL. Omitted otherwise.
+    #[oai(skip_serializing_if_is_none)]
+    ttl_only: Option<bool>,
     /// True if the next event belongs to the same transaction. Omitted otherwise.
     #[oai(skip_serializing_if_is_none)]
     more: Option<bool>,
@@ -78,6 +81,7 @@ impl From<Event> for EventBody {
             value,
             value_base64,
             expires_at: event.deadline.map(|deadline| deadline.0),
+            ttl_only: event.is_ttl_only.then_some(true),
             more: event.more.then_some(true),
         }
     }

@@ -211,8 +211,9 @@ impl Reader<'_> {
     }
 
     pub(super) fn check(&mut self) -> Result<Check, DecodeError> {
-        self.array_of(3, "a check of 3 parts")?;
-        Ok(Check { key: self.key()?, condition: self.condition()? })
+        let parts @ (3 | 4) = self.array("a check")? else { return Err(self.malformed("a check")) };
+        let check = Check::new(self.key()?, self.condition()?);
+        Ok(if parts == 4 { Check { value: Some(self.binary("a value")?), ..check } } else { check })
     }
 
     fn command(&mut self) -> Result<Command, DecodeError> {

@@ -107,10 +107,11 @@ impl Writer {
 
     pub(super) fn checks(&mut self, checks: &[Check]) {
         self.array(checks.len());
-        for Check { key, condition } in checks {
-            self.array(3);
+        for Check { key, condition, value } in checks {
+            self.array(3 + usize::from(value.is_some()));
             self.key(key);
             self.pair(condition_code(*condition));
+            value.iter().for_each(|value| self.binary(value));
         }
     }
 

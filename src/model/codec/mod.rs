@@ -6,7 +6,7 @@
 //! transaction  [mode, principal, checks, commands]
 //! principal    nil anonymous; from level 3 on also 0 the node, n > 0 credential n, [user, epoch] a password
 //! key          its bytes; from level 4 on also [database, bytes] for the databases from 1 on
-//! check        [key, condition kind, condition value]
+//! check        [key, condition kind, condition value]; from level 10 on also followed by a value
 //! command      [1, key, value, expiry kind, expiry value, condition kind, condition value]     Set
 //!              [2, key, condition kind, condition value]                                       Delete
 //!              [3, key, expiry kind, expiry value, condition kind, condition value]            Expire

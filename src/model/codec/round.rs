@@ -357,8 +357,7 @@ mod tests {
 
     #[test]
     fn premises_have_a_fixed_encoding_from_level_6_on() {
-        let check =
-            crate::model::Check { key: Key::new("k").unwrap(), condition: crate::model::Condition::Present };
+        let check = crate::model::Check::new(Key::new("k").unwrap(), crate::model::Condition::Present);
         let premises = Premises { rounds: 7, checks: vec![check], added_bytes: 8, added_keys: 1 };
         let round = Round { base: Base::Premises(premises), mutations: Vec::new() };
         let at_level = |level| encode_round(&Tags::default(), level, Timestamp(9), &[], &round);

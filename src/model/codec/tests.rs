@@ -185,7 +185,8 @@ fn record() -> impl Strategy<Value = AccountRecord> {
 
 fn transaction() -> impl Strategy<Value = Transaction> {
     let mode = prop::sample::select(vec![Mode::Each, Mode::Multi, Mode::All]);
-    let check = (key(), condition()).prop_map(|(key, condition)| Check { key, condition });
+    let check = (key(), condition(), prop::option::of(any::<Vec<u8>>()))
+        .prop_map(|(key, condition, value)| Check { key, condition, value: value.map(Bytes::from) });
     let (checks, commands) = (prop::collection::vec(check, 0..3), prop::collection::vec(command(), 0..5));
     (mode, principal(), checks, commands).prop_map(|(mode, principal, checks, commands)| Transaction {
         mode,
@@ -301,4 +302,20 @@ fn patterns_have_a_fixed_encoding() {
     let allows = |access| ["aa", "bb", "c"].map(|key| user.permissions.allow(access, key.as_bytes()));
     assert_eq!([Access::Read, Access::Write].map(allows), [[false, true, true], [false, true, false]]);
     assert!(user.permissions.allow_channel(Access::Write, b"n") && user.permissions.has_acl_rules());
+}
+
+/// Goal: the value of a check keeps its encoding.
+#[test]
+fn a_check_of_a_value_has_a_fixed_encoding() {
+    let checks = vec![Check::of_value(Key::new("k").expect("a key"), "v".into())];
+    let transaction =
+        Transaction { mode: Mode::All, principal: Principal::Anonymous, checks, commands: Vec::new() };
+    let entry = LogEntry {
+        level: Level::ACCESS,
+        at: Timestamp(1),
+        touches: Vec::new(),
+        transactions: vec![transaction],
+    };
+    assert!(encode(&entry).ends_with(b"\x91\x94\xc4\x01k\x06\x00\xc4\x01v\x90"), "{:x}", encode(&entry));
+    assert_eq!(decode(&encode(&entry)), Ok(entry));
 }

@@ -255,10 +255,8 @@ impl Executor {
             {
                 own_reads.push((before - start, query));
             }
-            let check = |(key, version): &(Key, Version)| Check {
-                key: key.clone(),
-                condition: Condition::Version(*version),
-            };
+            let check =
+                |(key, version): &(Key, Version)| Check::new(key.clone(), Condition::Version(*version));
             let mut transaction =
                 Transaction { mode, principal, checks: terms.watched.iter().map(check).collect(), commands };
             if self.node.is_sharded() && !own_reads.is_empty() {
@@ -316,7 +314,7 @@ pub(crate) fn cover_reads(transaction: &mut Transaction, reads: &[(usize, Query)
     let mut slots: BTreeMap<_, _> = keys.into_iter().map(|key| (slot(key), key)).collect();
     if !slots.is_empty() {
         transaction.keys().for_each(|key| _ = slots.remove(&slot(key)));
-        let check = |key: &Key| Check { key: key.clone(), condition: Condition::Always };
+        let check = |key: &Key| Check::new(key.clone(), Condition::Always);
         transaction.checks.extend(slots.into_values().map(check));
     }
 }

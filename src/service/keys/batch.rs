@@ -226,7 +226,7 @@ impl Planned {
             if let Query::Get(key) = query
                 && known.insert(key)
             {
-                checks.push(Check { key: key.clone(), condition: Condition::AbsentOrString });
+                checks.push(Check::new(key.clone(), Condition::AbsentOrString));
                 self.plan.guarded.push(at);
             }
         }
@@ -355,9 +355,9 @@ mod tests {
     fn plan() -> Plan {
         let steps = vec![
             Step::Get(key("a")),
-            Step::Check(Check { key: key("b"), condition: Condition::Present }),
+            Step::Check(Check::new(key("b"), Condition::Present)),
             Step::Incr { key: key("c"), by: 1, ttl: None },
-            Step::Check(Check { key: key("d"), condition: Condition::Absent }),
+            Step::Check(Check::new(key("d"), Condition::Absent)),
             Step::Delete { key: key("e"), condition: Condition::Always },
         ];
         Planned::new(&Principal::Anonymous, steps, &Guesses::new()).expect("within the limits").plan

@@ -114,7 +114,7 @@ impl Keys {
             if condition != Condition::Always {
                 // The command has no condition of its own.
                 transaction.mode = Mode::All;
-                transaction.checks.push(Check { key: key.clone(), condition });
+                transaction.checks.push(Check::new(key.clone(), condition));
             }
             if let Some(ttl) = ttl {
                 // The set only creates an absent key with its deadline. The addition always follows.

@@ -39,6 +39,8 @@ pub(crate) struct Watch {
     pub(crate) after: Option<Bookmark>,
     /// Whether puts carry their values.
     pub(crate) values: bool,
+    /// Whether it leaves out the puts that change only a deadline.
+    pub(crate) skips_ttl_only: bool,
 }
 
 /// A change of a key.
@@ -58,6 +60,8 @@ pub(crate) struct Event {
     pub(crate) value: Option<Bytes>,
     /// The deadline of a put, by the wall clock.
     pub(crate) deadline: Option<Timestamp>,
+    /// Whether a put has changed only the deadline.
+    pub(crate) is_ttl_only: bool,
     /// Whether the next event belongs to the same transaction.
     pub(crate) more: bool,
 }
@@ -103,7 +107,8 @@ impl Watch {
                     return Err(Compacted);
                 }
                 let is_selected = header.cause == Cause::Clear || self.keys.contains(events.key(header));
-                if is_selected && header.database == self.database {
+                let is_skipped = self.skips_ttl_only && header.is_ttl_only;
+                if is_selected && !is_skipped && header.database == self.database {
                     if bytes >= MAX_UPDATE_BYTES {
                         count = ordinal;
                         break;
@@ -117,6 +122,7 @@ impl Watch {
                         version: header.version,
                         value: self.values.then(|| events.value(header)).flatten(),
                         deadline: header.deadline.map(|deadline| offset.to_wall(deadline)),
+                        is_ttl_only: header.is_ttl_only,
                         more: true,
                     };
                     bytes += event.bytes();

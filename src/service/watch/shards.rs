@@ -54,6 +54,7 @@ impl Polls {
             },
             is_prefix: matches!(watch.keys, WatchKeys::Prefix(_)),
             values: watch.values,
+            skips_ttl_only: watch.skips_ttl_only,
             ..WatchRequest::default()
         };
         let (layout, positions) = loop {
@@ -117,6 +118,7 @@ impl Polls {
                 version: Version(event.version),
                 value: event.value,
                 deadline: event.deadline.map(Timestamp),
+                is_ttl_only: event.is_ttl_only,
                 more: event.more,
             })
         };
@@ -186,7 +188,13 @@ impl Watches {
             true => WatchKeys::Prefix(request.keys.bytes),
             false => WatchKeys::Key(request.keys.decode().ok_or(MALFORMED)?),
         };
-        let watch = Watch { database, keys, after: None, values: request.values };
+        let watch = Watch {
+            database,
+            keys,
+            after: None,
+            values: request.values,
+            skips_ttl_only: request.skips_ttl_only,
+        };
         let wait = if request.is_immediate { Duration::ZERO } else { POLL_TIME };
         let until = deadline.min(Instant::now() + wait);
         self.node.barrier(Consistency::Linearizable, deadline).await?;
@@ -226,6 +234,7 @@ fn encode(event: Event) -> EventMessage {
         version: event.version.0,
         value: event.value,
         deadline: event.deadline.map(|deadline| deadline.0),
+        is_ttl_only: event.is_ttl_only,
         more: event.more,
     }
 }

@@ -66,7 +66,7 @@ impl Store {
             && self.can_make_room(premises)
     }
 
-    fn passes(&self, Check { key, condition }: &Check) -> bool {
+    fn passes(&self, Check { key, condition, .. }: &Check) -> bool {
         match (self.databases.record(key), *condition) {
             (Some(record), Condition::Version(version)) => Version(record.version()) == version,
             (Some(_), Condition::Present) | (None, Condition::Absent) => true,

@@ -72,7 +72,7 @@ impl Overlap<'_> {
     fn open(&mut self, key: &Key) -> Option<Forecast> {
         self.check_bytes += size_of::<Check>() + key.as_bytes().len();
         let forecast = (self.forecaster)(key).filter(|_| self.check_bytes <= Overlap::MAX_CHECK_BYTES)?;
-        self.checks.push(Check { key: key.clone(), condition: forecast.condition });
+        self.checks.push(Check::new(key.clone(), forecast.condition));
         Some(forecast)
     }
 }

@@ -120,10 +120,12 @@ impl Row {
 
     fn of_change(event: &Event, at: Timestamp) -> Row {
         let kind = event.kind.map_or("", |kind| kind.name());
+        let put = if event.is_ttl_only { "TTL set" } else { "written" };
         let (word, text) = match (event.cause, event.deadline) {
-            (Cause::Put, None) => ("written", kind.to_owned()),
+            (Cause::Put, None) if event.is_ttl_only => (put, format!("{kind}, never expires")),
+            (Cause::Put, None) => (put, kind.to_owned()),
             (Cause::Put, Some(deadline)) => {
-                ("written", format!("{kind}, expires in {}", span(deadline.millis_since(at).max(1))))
+                (put, format!("{kind}, expires in {}", span(deadline.millis_since(at).max(1))))
             }
             (Cause::Delete, _) => ("deleted", format!("{kind}, a client deleted it")),
             (Cause::Expire, _) => ("expired", format!("{kind}, its TTL ran out")),

@@ -7,4 +7,5 @@ mod manual;
 mod pages;
 mod positions;
 mod protected;
+mod renewals;
 pub(crate) mod support;

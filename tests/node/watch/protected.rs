@@ -110,7 +110,7 @@ fn a_lane_has_all_changes_or_none() {
     );
     assert_eq!(count("cfg:app:", &unprotected), None);
 
-    assert_eq!(node.send("DELETE", "/v1/eviction/rules?prefix=cfg:tmp:", &[], b"").status, 200);
+    rule(&node, "none", "cfg:tmp:");
     assert_eq!(count("cfg:", &start), None);
 }
 

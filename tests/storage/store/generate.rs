@@ -156,7 +156,7 @@ pub(crate) fn command() -> impl Strategy<Value = Command> {
 fn transaction() -> impl Strategy<Value = Transaction> {
     let checks = prop_oneof![
         2 => Just(Vec::new()),
-        1 => prop::collection::vec((key(), condition()).prop_map(|(key, condition)| Check { key, condition }), 1..3),
+        1 => prop::collection::vec((key(), condition()).prop_map(|(key, condition)| Check::new(key, condition)), 1..3),
     ];
     let mode = prop::sample::select(vec![Mode::Each, Mode::Multi, Mode::All]);
     (mode, checks, prop::collection::vec(command(), 0..8)).prop_map(|(mode, checks, commands)| Transaction {

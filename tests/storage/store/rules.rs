@@ -37,7 +37,7 @@ fn a_key_at_its_deadline_is_absent_in_every_command() {
         assert!(is_right(&outcome), "{command:?}: {outcome:?}");
     }
     let mut fixture = due();
-    let check = Check { key: key("k"), condition: Condition::Absent };
+    let check = Check::new(key("k"), Condition::Absent);
     let when = |mode| Transaction { checks: vec![check.clone()], ..transaction(mode, vec![set("other", 1)]) };
     assert_eq!(fixture.apply(&when(Mode::Multi)), [Outcome::Aborted]);
     fixture.at(1_001);

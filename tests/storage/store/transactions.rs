@@ -47,7 +47,7 @@ fn a_failed_check_aborts_every_command() {
         let mut fixture = Fixture::unlimited();
         fixture.run(set("a", 1));
         let hash = fixture.store.state_hash();
-        let check = |version| Check { key: key("a"), condition: Condition::Version(Version(version)) };
+        let check = |version| Check::new(key("a"), Condition::Version(Version(version)));
         let commands = vec![set("a", 2), delete("b")];
         let with = |checks| Transaction { checks, ..transaction(mode, commands.clone()) };
         assert_eq!(fixture.apply(&with(vec![check(1), check(0)])), [Outcome::Aborted; 2]);

@@ -109,10 +109,8 @@ impl TurnMessage {
 impl BatchMessage {
     pub(crate) fn encode(batch: &Batch) -> (Transaction, BatchMessage) {
         let terms = &batch.terms;
-        let checks = terms
-            .watched
-            .iter()
-            .map(|(key, version)| Check { key: key.clone(), condition: Condition::Version(*version) });
+        let checks =
+            terms.watched.iter().map(|(key, version)| Check::new(key.clone(), Condition::Version(*version)));
         let mode = if terms.is_atomic { Mode::Multi } else { Mode::Each };
         let transaction =
             Transaction { mode, principal: terms.principal, checks: checks.collect(), commands: Vec::new() };
@@ -151,7 +149,7 @@ impl BatchMessage {
         let databases = self.databases.into_iter().map(|number| Database::new(number).ok());
         let databases =
             databases.collect::<Option<Vec<_>>>().filter(|databases| databases.len() == ends.len())?;
-        let watched = transaction.checks.into_iter().map(|Check { key, condition }| match condition {
+        let watched = transaction.checks.into_iter().map(|Check { key, condition, .. }| match condition {
             Condition::Version(version) => Some((key, version)),
             _ => None,
         });

@@ -325,6 +325,8 @@ pub(crate) struct WatchRequest {
     /// With `waits`: the responder sends the events that it has, even if there is none.
     #[prost(bool, tag = "7")]
     pub(crate) is_immediate: bool,
+    #[prost(bool, tag = "8")]
+    pub(crate) skips_ttl_only: bool,
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -355,6 +357,8 @@ pub(crate) struct EventMessage {
     pub(crate) deadline: Option<u64>,
     #[prost(bool, tag = "9")]
     pub(crate) more: bool,
+    #[prost(bool, tag = "10")]
+    pub(crate) is_ttl_only: bool,
 }
 
 /// Asks for the messages of the next log entries.

@@ -283,7 +283,7 @@ fn transaction<'a>(mode: Mode, steps: impl Iterator<Item = &'a str>) -> Parsed<L
     let (mut reads, mut parts) = (Vec::new(), Vec::new());
     for words in steps.map(Words::new) {
         if words.word == "check" {
-            checks.push(Check { key: key(words.first()?)?, condition: condition(&words)? });
+            checks.push(Check::new(key(words.first()?)?, condition(&words)?));
         } else if let Some(query) = query(&words)? {
             reads.push((commands.len(), query));
             parts.push(Part::Answer(words.name()));
