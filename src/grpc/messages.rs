@@ -209,6 +209,14 @@ pub struct ScanRequest {
     pub database: u32,
     #[prost(enumeration = "Type", tag = "7")]
     pub r#type: i32,
+    #[prost(bool, tag = "8")]
+    pub ordered: bool,
+    #[prost(string, tag = "9")]
+    pub delimiter: ::prost::alloc::string::String,
+    #[prost(bytes = "bytes", tag = "10")]
+    pub start_after: ::prost::bytes::Bytes,
+    #[prost(bytes = "bytes", tag = "11")]
+    pub ordered_cursor: ::prost::bytes::Bytes,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct ScanResponse {
@@ -218,6 +226,10 @@ pub struct ScanResponse {
     pub cursor: u64,
     #[prost(string, tag = "3")]
     pub position: ::prost::alloc::string::String,
+    #[prost(bytes = "bytes", repeated, tag = "4")]
+    pub prefixes: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
+    #[prost(bytes = "bytes", tag = "5")]
+    pub ordered_cursor: ::prost::bytes::Bytes,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Item {
@@ -244,6 +256,8 @@ pub struct WatchRequest {
     pub database: u32,
     #[prost(bool, tag = "6")]
     pub skip_ttl_only: bool,
+    #[prost(string, tag = "7")]
+    pub until: ::prost::alloc::string::String,
     #[prost(oneof = "watch_request::Keys", tags = "1, 2")]
     pub keys: ::core::option::Option<watch_request::Keys>,
 }

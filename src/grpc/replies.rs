@@ -1,13 +1,14 @@
 //! Converts the results of the service into response messages.
 
+use bytes::Bytes;
 use prost::Message;
 
 use super::messages::{self as pb, step_result};
 use super::stats;
 use crate::model::{Cause, Database, Item, Kind, Policy};
 use crate::service::{
-    Base, Countdown, Entry, Event, KeyPage, Log, Operations, Stats, Status, StepDone, StoreStatus, Sum,
-    Update, Written, remaining,
+    Base, Countdown, Entry, Event, KeyPage, Log, Operations, PageCursor, Stats, Status, StepDone,
+    StoreStatus, Sum, Update, Written, remaining,
 };
 
 /// The events of one watch response take at most this much, unless there is only one. Clients accept 4 MiB by default.
@@ -45,7 +46,7 @@ pub(super) fn step(done: StepDone) -> pb::StepResult {
     pb::StepResult { result }
 }
 
-pub(super) fn page(KeyPage { items, cursor, now, position }: KeyPage) -> pb::ScanResponse {
+pub(super) fn page(KeyPage { items, folders, cursor, now, position }: KeyPage) -> pb::ScanResponse {
     let item = |(item, kind): (Item, Kind)| pb::Item {
         r#type: value_type(kind).into(),
         key: item.key.into_bytes(),
@@ -55,7 +56,13 @@ pub(super) fn page(KeyPage { items, cursor, now, position }: KeyPage) -> pb::Sca
         ttl_ms: remaining(item.deadline, now),
     };
     let items = items.into_iter().map(item).collect();
-    pb::ScanResponse { items, cursor: cursor.unwrap_or(0), position: position.to_string() }
+    let (cursor, ordered_cursor) = match cursor {
+        Some(PageCursor::Slot(slot)) => (slot, Bytes::new()),
+        Some(PageCursor::Name(name)) => (0, name),
+        None => (0, Bytes::new()),
+    };
+    let prefixes = folders.unwrap_or_default();
+    pb::ScanResponse { items, cursor, position: position.to_string(), prefixes, ordered_cursor }
 }
 
 /// The responses for an update. All but the last end at the position of their last event.

@@ -6,7 +6,7 @@ use super::messages::{self as pb, condition, expire_request, put_request, step, 
 use crate::model::limits::{MAX_DEADLINE_MS, MAX_KEY_BYTES, MAX_SCAN_ITEMS};
 use crate::model::{Check, Condition, Database, Expiry, Key, Kind, Timestamp, Ttl, Version};
 use crate::service::{
-    Consistency, Delete, Error, Expire, Get, Incr, KeyScan, ListKeys, Precondition, Put, Step, Watch,
+    Consistency, Delete, Error, Expire, Get, Incr, KeyScan, ListKeys, Order, Precondition, Put, Step, Watch,
     WatchKeys,
 };
 
@@ -56,7 +56,17 @@ pub(super) fn batch(request: pb::BatchRequest) -> Result<Vec<Step>, Error> {
 }
 
 pub(super) fn scan(request: pb::ScanRequest, default: Consistency) -> Result<ListKeys, Error> {
-    let pb::ScanRequest { prefix, cursor, limit, values, consistency: asked, database, r#type } = request;
+    let pb::ScanRequest { prefix, cursor, limit, values, consistency: asked, database, r#type, .. } = request;
+    let order = Order {
+        delimiter: Some(request.delimiter).filter(|text| !text.is_empty()),
+        start_after: Some(checked(request.start_after)?).filter(|name| !name.is_empty()),
+        cursor: checked(request.ordered_cursor)?,
+    };
+    let is_implied = order.delimiter.is_some() || order.start_after.is_some() || !order.cursor.is_empty();
+    let order = (request.ordered || is_implied).then_some(order);
+    if order.is_some() && cursor != 0 {
+        return Err(invalid("an ordered listing continues with ordered_cursor: do not set cursor"));
+    }
     let limit = match limit as usize {
         0 => DEFAULT_SCAN_ITEMS,
         limit @ 1..=MAX_SCAN_ITEMS => limit,
@@ -64,7 +74,7 @@ pub(super) fn scan(request: pb::ScanRequest, default: Consistency) -> Result<Lis
     };
     let scan =
         KeyScan { database: Database::new(database)?, prefix: checked(prefix)?, cursor, limit, values };
-    Ok(ListKeys { scan, kind: kind(r#type)?, consistency: consistency(asked, default)? })
+    Ok(ListKeys { scan, kind: kind(r#type)?, order, consistency: consistency(asked, default)? })
 }
 
 pub(super) fn watch(request: pb::WatchRequest) -> Result<Watch, Error> {
@@ -73,11 +83,12 @@ pub(super) fn watch(request: pb::WatchRequest) -> Result<Watch, Error> {
         Some(watch_request::Keys::Prefix(prefix)) => WatchKeys::Prefix(checked(prefix)?),
         Some(watch_request::Keys::Key(key)) => WatchKeys::Key(Key::new(key)?),
     };
-    let after = (!request.after.is_empty()).then(|| request.after.parse()).transpose()?;
+    let position = |token: &str| (!token.is_empty()).then(|| token.parse()).transpose();
     Ok(Watch {
         database: Database::new(request.database)?,
         keys,
-        after,
+        after: position(&request.after)?,
+        until: position(&request.until)?,
         values: request.values,
         skips_ttl_only: request.skip_ttl_only,
     })

@@ -149,6 +149,13 @@ impl EvictionRules {
         self.scope(database, prefix).filter(|_| !is_divided)
     }
 
+    /// The prefix of the rule that protects all keys with `prefix`, or `prefix` itself if further rules divide that rule.
+    pub(crate) fn protected_prefix(&self, database: Database, prefix: &Bytes) -> Option<Bytes> {
+        self.scoped.find(database, prefix).filter(|class| *class != Class::Normal)?;
+        let widest = &self.sole_scope(database, prefix)?.prefix;
+        Some(if self.sole_scope(database, widest).is_some() { widest } else { prefix }.clone())
+    }
+
     /// All rules, in the order in which they apply.
     pub(crate) fn list(&self) -> impl Iterator<Item = (RuleTarget, Class)> {
         let scoped = self.scoped.list().iter().map(|rule| (RuleTarget::Scope(rule.scope.clone()), rule.mode));

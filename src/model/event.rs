@@ -120,6 +120,22 @@ impl Bookmark {
     pub(crate) fn positions(&self) -> impl Iterator<Item = Position> {
         std::iter::once(self.first).chain(self.others.iter().flat_map(|others| others.iter().copied()))
     }
+
+    /// Whether this has a position at or after `position`, in the same shard.
+    pub(crate) fn has_reached(&self, position: Position) -> bool {
+        let place = |one: Position| (one.index, one.ordinal);
+        self.positions().any(|own| own.cluster == position.cluster && place(own) >= place(position))
+    }
+
+    /// The earlier position of the two in each of these shards.
+    pub(crate) fn at_most(&self, end: &Bookmark) -> Bookmark {
+        let earlier = |own: Position| match end.positions().find(|end| end.cluster == own.cluster) {
+            Some(last) if !end.has_reached(own) => last,
+            _ => own,
+        };
+        let others = self.others.as_ref().map(|others| others.iter().copied().map(earlier).collect());
+        Bookmark { first: earlier(self.first), others, layout: self.layout }
+    }
 }
 
 impl From<Position> for Bookmark {

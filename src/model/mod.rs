@@ -28,6 +28,7 @@ pub mod limits;
 mod log_room;
 mod message;
 mod mutation;
+mod order;
 mod outcome;
 mod parameters;
 mod policy;
@@ -70,6 +71,7 @@ pub(crate) use library::{Declaration, FunctionFlags, KEY_LOCKING_FLAG, Library, 
 pub(crate) use log_room::{LogRoom, WriteKind};
 pub(crate) use message::{Message, Notifications, Scope, Signal};
 pub(crate) use mutation::{Base, Edit, Element, Mutation, Patch, Premises, Round};
+pub(crate) use order::{OrderedPage, OrderedScan, Window};
 pub(crate) use outcome::FailedCheck;
 pub use outcome::{Outcome, Reason};
 pub(crate) use parameters::Parameter;

@@ -97,6 +97,13 @@ pub struct Item {
     pub value: Option<Bytes>,
 }
 
+impl Item {
+    /// The bytes of its key and its value.
+    pub(crate) fn bytes(&self) -> usize {
+        self.key.as_bytes().len() + self.value.as_ref().map_or(0, Bytes::len)
+    }
+}
+
 impl fmt::Debug for Item {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Item { key, size, version, deadline, value: _ } = self;
@@ -131,9 +138,7 @@ impl Listing {
 
     /// The bytes of its keys and values.
     pub(crate) fn bytes(&self) -> usize {
-        let size =
-            |(item, _): &(Item, Kind)| item.key.as_bytes().len() + item.value.as_ref().map_or(0, Bytes::len);
-        self.items.iter().map(size).sum()
+        self.items.iter().map(|(item, _)| item.bytes()).sum()
     }
 }
 

@@ -81,7 +81,7 @@ pub(crate) use request::{
     Consistencies, Countdown, Describe, Entry, Expire, Removal, Sum, Written, remaining,
 };
 pub use request::{Delete, Get, Incr, Precondition, Put};
-pub(crate) use request::{KeyPage, ListKeys};
+pub(crate) use request::{KeyPage, ListKeys, Order, PageCursor};
 pub(crate) use stats::{
     Connected, Log, Operations, Percentiles, Point, Series, Stats, StatsHistory, Traffic, failure, quantile,
 };

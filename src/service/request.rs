@@ -100,7 +100,27 @@ pub(crate) struct ListKeys {
     pub(crate) scan: KeyScan,
     /// Only keys of this type.
     pub(crate) kind: Option<Kind>,
+    /// With an order, the cursor of `scan` does not count.
+    pub(crate) order: Option<Order>,
     pub(crate) consistency: Consistency,
+}
+
+/// Asks for keys in byte order.
+#[derive(Debug)]
+pub(crate) struct Order {
+    /// Ends the name of a folder.
+    pub(crate) delimiter: Option<String>,
+    pub(crate) start_after: Option<Bytes>,
+    /// Empty, or the [`PageCursor::Name`] of the page before.
+    pub(crate) cursor: Bytes,
+}
+
+/// The start of the next page.
+#[derive(Debug)]
+pub(crate) enum PageCursor {
+    Slot(u64),
+    /// Of an ordered listing: the lowest name, without the prefix.
+    Name(Bytes),
 }
 
 /// A value that was found.
@@ -156,8 +176,10 @@ pub struct Sum {
 #[derive(Debug)]
 pub(crate) struct KeyPage {
     pub(crate) items: Vec<(Item, Kind)>,
-    /// The next page; `None` at the end.
-    pub(crate) cursor: Option<u64>,
+    /// `None` unless the page is ordered.
+    pub(crate) folders: Option<Vec<Bytes>>,
+    /// `None` at the end.
+    pub(crate) cursor: Option<PageCursor>,
     /// Cluster time from which remaining times to live count.
     pub(crate) now: Timestamp,
     /// A watch from here misses no change of this page or of later ones.

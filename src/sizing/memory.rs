@@ -101,6 +101,11 @@ impl Sizing {
         (self.container() / 32).clamp(MIB, 32 * MIB) as u32
     }
 
+    /// The sorted keys of all protected prefixes that clients list.
+    pub(crate) fn index_bytes(&self) -> u64 {
+        (self.container() / 32).min(64 * MIB)
+    }
+
     /// The table that tells why keys are gone.
     pub(crate) fn removals_bytes(&self, max_bytes: u64) -> u64 {
         (self.store_bytes(max_bytes) / 64).clamp(MIB, 4 * MIB)

@@ -3,11 +3,11 @@
 use bytes::Bytes;
 
 use super::accounts::Rights;
+use super::sight::Sight;
 use super::state::Store;
-use crate::model::limits::{MAX_SCAN_BYTES, MAX_SCAN_ITEMS, MAX_SCAN_SLOTS};
 use crate::model::{
-    Access, Answer, Database, Demand, Denial, Found, Item, Key, Kind, Listing, Principal, Query, Role, Slot,
-    StreamId, Timestamp, Version,
+    Access, Answer, Database, Demand, Denial, Found, Item, Key, Kind, Listing, Principal, Query, StreamId,
+    Timestamp, Version,
 };
 use crate::store::collection::{Stream, supply};
 use crate::store::keyspace::{Record, WINDOW};
@@ -96,7 +96,7 @@ impl Store {
         }
     }
 
-    fn lookup(&self, now: Timestamp, key: &Key) -> Option<Record<'_>> {
+    pub(super) fn lookup(&self, now: Timestamp, key: &Key) -> Option<Record<'_>> {
         self.databases.record(key).filter(|record| !record.is_expired(now))
     }
 
@@ -121,44 +121,12 @@ impl Store {
         now: Timestamp,
         scan: &KeyScan,
     ) -> Result<Listing, Denial> {
-        let rights = self.accounts.rights(principal, now);
-        rights.as_role(Role::Reader)?;
-        Ok(self.scan(&rights, now, scan))
+        Ok(self.sight(principal, now, scan.database)?.scan(scan))
     }
 
     fn page(&self, rights: &Rights<'_>, now: Timestamp, query: &Query) -> Answer {
-        Answer::Page(
-            KeyScan::from_query(query).map(|scan| self.scan(rights, now, &scan)).unwrap_or_default().into(),
-        )
-    }
-
-    /// A cursor is the next slot. An entry keeps its slot for life, so one that is present during the whole
-    /// scan comes out exactly once, whatever is written meanwhile and whichever node answers the pages.
-    fn scan(&self, rights: &Rights<'_>, now: Timestamp, scan: &KeyScan) -> Listing {
-        let KeyScan { database, cursor, limit, ref prefix, values } = *scan;
-        let Some(keyspace) = self.databases.get(database) else { return Listing::default() };
-        let may_see = |key: &[u8]| rights.on_key(Access::Read, key).is_ok() && self.owns(database, key);
-        let slots = &keyspace.slots;
-        let end = slots.end();
-        let mut at = u32::try_from(cursor).unwrap_or(u32::MAX).min(end);
-        let stop = at.saturating_add(MAX_SCAN_SLOTS as u32).min(end);
-        let limit = limit.clamp(1, MAX_SCAN_ITEMS);
-        let (mut items, mut bytes) = (Vec::new(), 0);
-        while at < stop && items.len() < limit && bytes < MAX_SCAN_BYTES {
-            let record = slots.get(Slot(at)).map(|address| keyspace.records.at(address));
-            let wanted = record.filter(|record| {
-                record.key().starts_with(prefix) && !record.is_expired(now) && may_see(record.key())
-            });
-            if let Some(record) = wanted {
-                let key = Key::new(Bytes::copy_from_slice(record.key())).expect("stored keys were checked");
-                let item = item(key.in_database(database), &record, values);
-                bytes += record.key().len() + item.value.as_ref().map_or(0, Bytes::len);
-                items.push((item, record.kind()));
-            }
-            at += 1;
-        }
-        let passed_percent = (100 * u64::from(at) / u64::from(end.max(1))) as u8;
-        Listing { items, cursor: (at < end).then_some(u64::from(at)), passed_percent }
+        let sight = Sight { store: self, rights: *rights, now, database: Database::DEFAULT };
+        Answer::Page(KeyScan::from_query(query).map(|scan| sight.scan(&scan)).unwrap_or_default().into())
     }
 }
 
@@ -172,7 +140,7 @@ fn found(key: &Key, record: &Record<'_>) -> Answer {
     }
 }
 
-fn item(key: Key, record: &Record<'_>, with_value: bool) -> Item {
+pub(super) fn item(key: Key, record: &Record<'_>, with_value: bool) -> Item {
     Item {
         key,
         size: record.size() as u64,

@@ -43,8 +43,14 @@ impl Changes {
         let key = visit.query.bytes("key").map(|key| Key::new(key.to_owned())).transpose()?;
         let database = visit.query.database()?;
         for (id, keys) in [("list", list)].into_iter().chain(key.map(|key| ("detail", WatchKeys::Key(key)))) {
-            let watch =
-                Watch { database, keys, after: Some(after.clone()), values: false, skips_ttl_only: false };
+            let watch = Watch {
+                database,
+                keys,
+                after: Some(after.clone()),
+                until: None,
+                values: false,
+                skips_ttl_only: false,
+            };
             let task = follow(gate, visit.principal, &watch);
             changes.parts.push(Part { id, watch, task });
         }

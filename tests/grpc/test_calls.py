@@ -117,6 +117,18 @@ def test_batches(kv):
         get(kv, b"never")
 
 
+def test_ordered_pages_and_the_changes_between_them(nodes, kv):
+    batch(kv, *(pb.Step(put=pb.PutRequest(key=b"dir/" + name, value=b"v")) for name in [b"c", b"b/1", b"a", b"b/2"]))
+    first = kv.Scan(pb.ScanRequest(prefix=b"dir/", delimiter="/", limit=2))
+    assert ([item.key for item in first.items], list(first.prefixes)) == ([b"dir/a"], [b"dir/b/"])
+    put(kv, b"dir/0")
+    last = nodes.kv(1).Scan(pb.ScanRequest(prefix=b"dir/", delimiter="/", ordered_cursor=first.ordered_cursor))
+    assert ([item.key for item in last.items], last.ordered_cursor) == ([b"dir/c"], b"")
+    put(kv, b"dir/late")
+    between = kv.Watch(pb.WatchRequest(prefix=b"dir/", after=first.position, until=last.position), timeout=PATIENCE_S)
+    assert [event.key for response in between for event in response.events] == [b"dir/0"]
+
+
 def test_scan_then_watch_and_resume_on_other_nodes(nodes, kv):
     batch(kv, *(pb.Step(put=pb.PutRequest(key=b"list:%d" % n, value=b"%d" % n)) for n in range(5)))
     pages = [kv.Scan(pb.ScanRequest(prefix=b"list:", limit=2, values=True))]
@@ -208,6 +220,7 @@ def test_tokens_and_grants(nodes, kv):
     with fails("PERMISSION_DENIED", "forbidden"):
         get(shop, b"private")
     assert [item.key for item in shop.Scan(pb.ScanRequest()).items] == [b"shop:a"]
+    assert list(shop.Scan(pb.ScanRequest(delimiter=":")).prefixes) == [b"shop:"]
     assert [event.key for event in events(stream)] == [b"shop:a"]
     nodes.api("DELETE", f"auth/tokens/{created['credential']['id']}")
     with fails("UNAUTHENTICATED", "unauthenticated"):

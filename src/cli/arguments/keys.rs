@@ -77,8 +77,14 @@ pub(crate) struct Set {
 #[derive(Args, Debug)]
 pub(crate) struct Del {
     /// Keys to delete, one at a time (not atomically)
-    #[arg(required = true, value_name = "KEY", value_parser = key::parser())]
+    #[arg(required_unless_present = "prefix", value_name = "KEY", value_parser = key::parser())]
     pub(crate) keys: Vec<OsString>,
+    /// Delete all keys with this prefix
+    #[arg(long, value_name = "PREFIX", conflicts_with_all = ["keys", "if_version"])]
+    pub(crate) prefix: Option<OsString>,
+    /// Skip the confirmation prompt of --prefix
+    #[arg(long, conflicts_with = "keys")]
+    pub(crate) yes: bool,
     /// Delete only if the key has this version
     #[arg(long, value_name = "VERSION")]
     pub(crate) if_version: Option<u64>,
@@ -112,13 +118,22 @@ pub(crate) struct Keys {
     /// List only keys of this type
     #[arg(long = "type", value_name = "TYPE", value_parser = Kind::ALL.map(Kind::name))]
     pub(crate) kind: Option<String>,
+    /// List the keys in byte order
+    #[arg(long)]
+    pub(crate) sorted: bool,
+    /// Group the keys with this text after the prefix into folders (implies --sorted)
+    #[arg(long, value_name = "TEXT")]
+    pub(crate) delimiter: Option<OsString>,
+    /// List only what follows this name (implies --sorted)
+    #[arg(long, value_name = "NAME")]
+    pub(crate) start_after: Option<OsString>,
     /// Maximum number of keys
     #[arg(long, value_name = "N")]
     pub(crate) limit: Option<u64>,
     /// Also show size, version and TTL
     #[arg(short, long)]
     pub(crate) long: bool,
-    /// Include values (requires --json)
+    /// Include the values of strings (requires --json)
     #[arg(long, requires = "json")]
     pub(crate) values: bool,
     /// Read consistency

@@ -7,6 +7,7 @@ use serde_json::json;
 
 use super::command::explain_type;
 use super::evict::offer_rule;
+use super::many::delete_prefix;
 use crate::cli::arguments::keys::{self, Del, Get, Incr, Set};
 use crate::cli::client::exchange::Call;
 use crate::cli::client::http::{call, consistency, path};
@@ -79,6 +80,9 @@ pub(crate) fn set(set: &Set) -> Result<Exit, Failure> {
 
 /// Removes keys. The answer is negative if none of them existed.
 pub(crate) fn del(del: &Del) -> Result<Exit, Failure> {
+    if let Some(prefix) = &del.prefix {
+        return delete_prefix(del, prefix.as_bytes());
+    }
     if del.if_version.is_some() && del.keys.len() > 1 {
         return Err(Failure::new(Exit::Usage, "--if-version requires exactly one key"));
     }

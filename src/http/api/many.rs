@@ -10,9 +10,9 @@ use super::operations::{Batch, ClearKeys, Failure, GetAnalysis, PrefixDelete, Ru
 use crate::commands::renames;
 use crate::http::codec::{Coding, Document, Encoded, Param};
 use crate::http::documents::{
-    AnalysisBody, BatchBody, Cleared, CommandBody, CommandResult, ConfirmAll, Cursor, Delimiter, Limit,
-    MAX_BATCH_BYTES, PageBody, Prefix, PrefixDeletedBody, PrefixDeletionBody, Results, setting_command,
-    steps, words,
+    AnalysisBody, BatchBody, ByKey, Cleared, CommandBody, CommandResult, ConfirmAll, Cursor, Delimiter,
+    FolderEnd, Limit, ListCursor, MAX_BATCH_BYTES, PageBody, Prefix, PrefixDeletedBody, PrefixDeletionBody,
+    Results, setting_command, steps, words,
 };
 use crate::model::limits::MAX_SCAN_ITEMS;
 use crate::model::{Database, Kind};
@@ -25,12 +25,14 @@ pub(crate) struct Many(pub(super) Arc<ApiContext>);
 impl Many {
     /// List keys
     ///
-    /// Returns one page of keys, unordered. Follow `cursor` until it is null. A full scan returns every key
+    /// Returns one page of keys. Follow `cursor` until it is null. A full scan returns every key
     /// that exists throughout the scan exactly once, even with concurrent writes or across nodes.
     ///
-    /// A page holds at most about 1 MiB, or a single key. It may be short or empty before the end, because
-    /// the search of a sparse store stops after about 10 ms. A page is not a snapshot: each key is read at
-    /// some point after the request arrives. `DELETE /v1/kv` invalidates earlier cursors.
+    /// A page holds at most about 1 MiB, or a single key. It may be short or empty before the end. By default the
+    /// keys have no order, a page is not a snapshot, and `DELETE /v1/kv` invalidates earlier cursors.
+    ///
+    /// With `order=key`, each page is in byte order and shows one moment. Each such page scans the whole database,
+    /// unless an eviction rule `never` or `last` protects the prefix.
     ///
     /// To follow later changes without a gap, pass the `position` of the first page to `GET /v1/watch`.
     ///
@@ -49,10 +51,16 @@ impl Many {
         /// Returns only keys of this type. Other keys count towards `limit`, so a page may be short or empty.
         #[oai(name = "type")]
         kind: Param<Option<Kind>>,
-        /// Maximum number of keys to return.
+        /// Lists the keys in byte order.
+        order: Param<ByKey>,
+        /// Groups the keys with this text after the prefix into folders, which `prefixes` lists. Implies `order=key`.
+        delimiter: Param<FolderEnd>,
+        /// Lists only the keys and folders after this name. Implies `order=key`.
+        start_after: Param<Prefix>,
+        /// Maximum number of keys and folders to return.
         limit: Param<Limit<MAX_SCAN_ITEMS>>,
         /// The `cursor` value of the previous page. Omit it to start a scan.
-        cursor: Param<Cursor>,
+        cursor: Param<ListCursor>,
         /// Includes the values of strings in the response.
         values: Param<bool>,
         /// Read consistency: `linearizable`, `lease` (relies on the leader lease) or `stale` (local state of
@@ -60,14 +68,15 @@ impl Many {
         consistency: Param<Option<Consistency>>,
         coding: Coding,
     ) -> Result<Encoded<PageBody>, Failure<ScanKeys>> {
+        let (cursor, order) = cursor.0.with_order(order.0, delimiter.0, start_after.0)?;
         let scan = KeyScan {
             database: database.0,
             prefix: prefix.0.0.into(),
-            cursor: cursor.0.checked(self.0.kv()?.is_sharded())?,
+            cursor: cursor.checked(self.0.kv()?.is_sharded())?,
             limit: limit.0.0,
             values: values.0,
         };
-        let list = ListKeys { scan, kind: kind.0, consistency: self.0.consistency(consistency.0) };
+        let list = ListKeys { scan, kind: kind.0, order, consistency: self.0.consistency(consistency.0) };
         Ok(Encoded(coding, self.0.kv()?.watches.scan_with_position(&caller, list).await?.into()))
     }
 

@@ -59,8 +59,14 @@ impl Watches {
     ) -> Result<Events, Failure<WatchChanges>> {
         let keys = watched(key.0, prefix.0)?;
         let after = last_event_id.0.0.or(after.0.0);
-        let watch =
-            Watch { database: database.0, keys, after, values: values.0, skips_ttl_only: skip_ttl_only.0 };
+        let watch = Watch {
+            database: database.0,
+            keys,
+            after,
+            until: None,
+            values: values.0,
+            skips_ttl_only: skip_ttl_only.0,
+        };
         let duration = duration_ms.0.map(|duration| Duration::from_millis(duration.millis()));
         let watcher = self.0.gate.watch(&caller, watch).await?;
         Ok(Events { watcher, texts: self.0.event_texts.join(), duration })
@@ -90,6 +96,8 @@ impl Watches {
         database: Param<Database>,
         /// Starts after this position: that of an earlier page, a scan or a watch. Omit it to start now.
         after: Param<After>,
+        /// Ends at this position, such as that of the last page of an ordered listing. The request then never waits.
+        until: Param<After>,
         /// Includes the value in each `put` of a string.
         values: Param<bool>,
         /// Leaves out the changes with `ttl_only`, such as the renewals of a lock.
@@ -105,6 +113,7 @@ impl Watches {
             database: database.0,
             keys,
             after: after.0.0,
+            until: until.0.0,
             values: values.0,
             skips_ttl_only: skip_ttl_only.0,
         };

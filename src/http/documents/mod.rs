@@ -39,7 +39,7 @@ pub(crate) use events::{After, Events, LastEventId, WatchedKey, event_stream, ev
 pub(crate) use eviction::{EvictionBody, EvictionChangeBody};
 pub(crate) use history::{HistoryBody, Since, SlowBody, Step};
 pub(crate) use keys::{Cleared, CountdownBody, Found, GetResult, Removed, Stored, SumBody};
-pub(crate) use pages::{ConfirmAll, Cursor, Limit, PageBody, Prefix};
+pub(crate) use pages::{ByKey, ConfirmAll, Cursor, FolderEnd, Limit, ListCursor, PageBody, Prefix};
 pub(crate) use placement::{PlacementBody, RulesBody};
 pub(crate) use prefix::{PrefixDeletedBody, PrefixDeletionBody};
 pub(crate) use results::Results;

@@ -1,29 +1,41 @@
 //! Pages of keys.
 
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use poem::Request;
 use poem_openapi::Object;
 use poem_openapi::registry::{MetaParamIn, MetaSchema};
 use poem_openapi::types::Base64;
 
 use super::keys::text_or_base64;
-use crate::http::codec::{Parameter, Refusal, number, query, query_bytes};
+use crate::http::codec::{Parameter, Refusal, number, query, query_bytes, query_text};
 use crate::model::limits::MAX_KEY_BYTES;
 use crate::model::{Item, Kind};
-use crate::service::{self, KeyPage};
+use crate::service::{self, KeyPage, MAX_DELIMITER_CHARS, Order, PageCursor};
 
 /// Items of a page unless the request says otherwise.
 const DEFAULT_ITEMS: usize = 100;
+
+/// Begins the cursor of an ordered page.
+const NAME_MARK: char = 'k';
 
 /// One page of keys. It may be short or empty before the end: only a null `cursor` ends the scan.
 #[derive(Debug, Object)]
 #[oai(rename = "Page")]
 pub(crate) struct PageBody {
-    /// Keys in this page, unordered.
+    /// Keys in this page.
     items: Vec<ItemBody>,
+    /// Folders in an ordered page, each with its delimiter. Omitted unless `order` is `key`.
+    #[oai(skip_serializing_if_is_none)]
+    prefixes: Option<Vec<String>>,
+    /// Base64-encoded folders that are not valid UTF-8. Omitted if there is none.
+    #[oai(skip_serializing_if_is_none)]
+    prefixes_base64: Option<Vec<Base64<Vec<u8>>>>,
     /// The `cursor` parameter for the next page, or null on the last page.
     #[oai(nullable)]
     cursor: Option<String>,
-    /// The `after` parameter of a watch that misses no change of this page or of later pages.
+    /// The `after` parameter of a watch that misses no change of this page or of later pages. An ordered page shows its keys
+    /// exactly at this position.
     position: String,
 }
 
@@ -75,9 +87,18 @@ impl From<KeyPage> for PageBody {
                 value_base64,
             }
         };
+        let folders = page.folders.iter().flatten().map(|folder| text_or_base64(folder));
+        let (texts, binaries): (Vec<_>, Vec<_>) = folders.unzip();
+        let binaries = Vec::from_iter(binaries.into_iter().flatten());
+        let cursor = page.cursor.map(|cursor| match cursor {
+            PageCursor::Slot(slot) => slot.to_string(),
+            PageCursor::Name(name) => format!("{NAME_MARK}{}", URL_SAFE_NO_PAD.encode(name)),
+        });
         PageBody {
             items: page.items.into_iter().map(item).collect(),
-            cursor: page.cursor.map(|cursor| cursor.to_string()),
+            prefixes: page.folders.map(|_| texts.into_iter().flatten().collect()),
+            prefixes_base64: (!binaries.is_empty()).then_some(binaries),
+            cursor,
             position: page.position.to_string(),
         }
     }
@@ -133,6 +154,73 @@ impl Parameter for Cursor {
 
     fn parse(request: &Request, name: &str) -> Result<Cursor, Refusal> {
         Cursor::new(query(request, name)?.as_deref())
+    }
+}
+
+/// `cursor` of a listing, with or without an order.
+pub(crate) struct ListCursor(Option<String>);
+
+impl ListCursor {
+    /// The cursor of a scan, or the order that these parameters ask for.
+    pub(crate) fn with_order(
+        self,
+        ByKey(is_ordered): ByKey,
+        FolderEnd(delimiter): FolderEnd,
+        Prefix(start_after): Prefix,
+    ) -> Result<(Cursor, Option<Order>), Refusal> {
+        let start_after = (!start_after.is_empty()).then(|| start_after.into());
+        if !is_ordered && delimiter.is_none() && start_after.is_none() {
+            return Ok((Cursor::new(self.0.as_deref())?, None));
+        }
+        let decode = |text: &str| URL_SAFE_NO_PAD.decode(text.strip_prefix(NAME_MARK)?).ok();
+        let cursor = self.0.as_deref().map_or(Some(Vec::new()), decode).ok_or_else(Cursor::rejection)?;
+        Ok((Cursor(0), Some(Order { delimiter, start_after, cursor: cursor.into() })))
+    }
+}
+
+impl Parameter for ListCursor {
+    const IN: MetaParamIn = MetaParamIn::Query;
+
+    fn schema() -> MetaSchema {
+        let pattern = Some(format!("^([0-9]{{1,16}}|{NAME_MARK}[A-Za-z0-9_-]+)$"));
+        MetaSchema { pattern, ..MetaSchema::new("string") }
+    }
+
+    fn parse(request: &Request, name: &str) -> Result<ListCursor, Refusal> {
+        query(request, name).map(ListCursor)
+    }
+}
+
+/// `order` of a listing.
+pub(crate) struct ByKey(bool);
+
+impl Parameter for ByKey {
+    const IN: MetaParamIn = MetaParamIn::Query;
+
+    fn schema() -> MetaSchema {
+        MetaSchema { enum_items: vec!["key".into()], ..MetaSchema::new("string") }
+    }
+
+    fn parse(request: &Request, name: &str) -> Result<ByKey, Refusal> {
+        match query(request, name)?.as_deref() {
+            order @ (None | Some("key")) => Ok(ByKey(order.is_some())),
+            Some(_) => Err(Refusal::invalid(format!("{name} must be key"))),
+        }
+    }
+}
+
+/// `delimiter` of a listing. The service checks its length.
+pub(crate) struct FolderEnd(Option<String>);
+
+impl Parameter for FolderEnd {
+    const IN: MetaParamIn = MetaParamIn::Query;
+
+    fn schema() -> MetaSchema {
+        MetaSchema { min_length: Some(1), max_length: Some(MAX_DELIMITER_CHARS), ..MetaSchema::new("string") }
+    }
+
+    fn parse(request: &Request, name: &str) -> Result<FolderEnd, Refusal> {
+        query_text(request, name).map(FolderEnd)
     }
 }
 

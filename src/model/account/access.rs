@@ -213,6 +213,18 @@ impl Permissions {
         matches!(self.reach(), Some(Reach::Grants { exact, .. }) if exact & (1 << grant) != 0)
     }
 
+    /// Whether one grant or pattern allows `access` to every key with a prefix.
+    pub(crate) fn allow_prefix(&self, access: Access, prefix: &[u8]) -> bool {
+        if let Some(patterns) = self.patterns() {
+            return patterns.allow_prefix(access.into(), prefix);
+        }
+        let covers = |(at, grant): (usize, &Grant)| {
+            grant.access >= access && prefix.starts_with(&grant.prefix) && !self.is_exact(at)
+        };
+        self.allow_in_general(access)
+            && (self.grants.is_empty() || self.grants.iter().enumerate().any(covers))
+    }
+
     /// Whether these allow `access` to every key.
     pub(crate) fn allow_all(&self, access: Access) -> bool {
         match self.patterns() {

@@ -189,6 +189,11 @@ impl Patterns {
         self.keys.iter().any(|own| own.modes.cover(needed) && own.pattern.matches(key))
     }
 
+    pub(super) fn allow_prefix(&self, needed: Modes, prefix: &[u8]) -> bool {
+        let covers = |shape: &Shape| matches!(shape, Shape::Prefix(own) if prefix.starts_with(own));
+        self.keys.iter().any(|own| own.modes.cover(needed) && covers(&own.pattern.shape))
+    }
+
     pub(super) fn allow_all_keys(&self, needed: Modes) -> bool {
         self.keys.iter().any(|own| own.modes.cover(needed) && own.pattern.is_all())
     }

@@ -202,8 +202,10 @@ impl Replica {
 
     /// Waits for the end of the present entry, and keeps the next one from being applied while the guard is
     /// held. `None` if an entry was broken off: nothing more is applied then.
-    pub(super) async fn between_entries(&self) -> Option<OwnedMutexGuard<()>> {
+    pub(crate) async fn between_entries(&self) -> Option<OwnedMutexGuard<()>> {
         let entry_lock = Arc::clone(&self.entry_lock).lock_owned().await;
+        // An entry that does not change the store moves both indexes under this lock alone.
+        let _applied = self.applied.lock();
         (self.begun_index() == self.applied_index()).then_some(entry_lock)
     }
 

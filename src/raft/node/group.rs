@@ -23,6 +23,7 @@ use super::core::{Core, Peers};
 use super::host::Host;
 use super::lag::Lag;
 use super::leadership::Leadership;
+use super::order::Indexes;
 use super::sizer::Sizer;
 use crate::clock::Stopwatch;
 use crate::commands::Batch;
@@ -59,6 +60,7 @@ pub(super) struct Group {
     /// Seconds between two snapshots, if anything has changed.
     pub(super) snapshot_every_s: u64,
     pub(super) sizer: Sizer,
+    pub(super) indexes: Indexes,
     /// Held for writing during a snapshot of the policy. An operator waits for that, because a busy small store nearly always has one.
     pub(super) policy_turn: tokio::sync::RwLock<()>,
     pub(super) last_snapshot: LastSnapshot,
@@ -143,6 +145,7 @@ impl Group {
             snapshots,
             snapshot_every_s: options.snapshot.every_s,
             sizer: Sizer::new(sizing),
+            indexes: Indexes::default(),
             policy_turn: Default::default(),
             time,
             time_note: Arc::new(time_note),

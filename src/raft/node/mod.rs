@@ -31,6 +31,7 @@ mod maintenance;
 mod memory;
 mod open;
 mod operations;
+mod order;
 mod peer_setup;
 mod peers;
 mod quorum_disks;
@@ -50,3 +51,4 @@ mod writes;
 
 pub use backup::Backup;
 pub use handle::{Consistency, Node, Read};
+pub(crate) use order::ShardPage;

@@ -27,6 +27,7 @@ impl Group {
             let memory = sizing.memory_sizes(&load);
             self.host.wal.resize(disk.segment_bytes, memory.cache_bytes);
             self.replica.feed.resize(memory.feed_bytes, memory.unread_feed_bytes);
+            self.indexes.drop_idle();
             self.snapshots.resize_side_buffer(memory.side_buffer_bytes);
             self.bound_log(&disk, load.log_bytes);
             self.follow_voters(&mut warnings);

@@ -15,9 +15,9 @@ use tokio::time::Instant;
 
 use super::handle::{Consistency, Node};
 use crate::model::limits::MAX_SCAN_BYTES;
-use crate::model::{Denial, Kind, Listing, Principal, Timestamp};
+use crate::model::{Denial, Item, Kind, Listing, Principal, Timestamp};
 use crate::raft::ReadError;
-use crate::store::KeyScan;
+use crate::store::{KeyScan, Store};
 
 /// How long the node continues a nearly empty page.
 const PAGE_TIME_BUDGET: Duration = Duration::from_millis(10);
@@ -38,18 +38,15 @@ impl Node {
         let begun = Instant::now();
         let (mut page, mut rest) = (Listing::default(), scan.clone());
         loop {
-            let (more, now, passed_end) = {
+            let (more, now, passed) = {
                 let store = self.group.replica.readable().ok_or(ReadError::Unavailable)?;
-                let now = store.now().max(stamp.unwrap_or_else(|| self.now()));
-                let presence_at = if consistency == Consistency::Stale { now } else { store.now() };
+                let (now, presence_at) = self.listing_times(&store, consistency, stamp);
                 let more = store.list(principal, presence_at, &rest);
-                let hashes = more.iter().flat_map(|more| &more.items).filter(|(_, kind)| *kind == Kind::Hash);
-                let passed_end = hashes.filter_map(|(item, _)| store.passed_end(&item.key, now)).max();
-                (more, now, passed_end)
+                let passed = more.as_ref().ok().and_then(|more| passed_deadline(&store, &more.items, now));
+                (more, now, passed)
             };
             let Ok(more) = more else { return Ok((more, now)) };
-            let deadlines = more.items.iter().filter_map(|(item, _)| item.deadline);
-            if let Some(passed) = deadlines.filter(|deadline| *deadline <= now).max().max(passed_end) {
+            if let Some(passed) = passed {
                 self.wait_for_expiry(passed, deadline).await?;
                 continue;
             }
@@ -65,6 +62,24 @@ impl Node {
             tokio::task::yield_now().await;
         }
     }
+
+    /// The time from which times to live count, and the time at which a listed key must be present.
+    pub(super) fn listing_times(
+        &self,
+        store: &Store,
+        consistency: Consistency,
+        stamp: Option<Timestamp>,
+    ) -> (Timestamp, Timestamp) {
+        let now = store.now().max(stamp.unwrap_or_else(|| self.now()));
+        (now, if consistency == Consistency::Stale { now } else { store.now() })
+    }
+}
+
+/// The latest deadline of these keys, or of their last fields, that has passed at `now`.
+pub(super) fn passed_deadline(store: &Store, items: &[(Item, Kind)], now: Timestamp) -> Option<Timestamp> {
+    let deadlines = items.iter().filter_map(|(item, _)| item.deadline).filter(|deadline| *deadline <= now);
+    let hashes = items.iter().filter(|(_, kind)| *kind == Kind::Hash);
+    deadlines.chain(hashes.filter_map(|(item, _)| store.passed_end(&item.key, now))).max()
 }
 
 /// Whether a page has room for more items and too few bytes to be worth a round trip.

@@ -228,6 +228,14 @@ impl Authorizer {
         })
     }
 
+    /// Whether `principal` may list and delete every key with a prefix.
+    pub(crate) fn may_clear(&self, principal: &Principal, prefix: &[u8]) -> bool {
+        self.node.known_accounts(|accounts, now| {
+            let rights = accounts.rights(principal, now);
+            rights.on_prefix(Access::Read, prefix).and(rights.on_prefix(Access::Write, prefix)).is_ok()
+        })
+    }
+
     /// Waits until this node can serve a read of that consistency, if `principal` may read.
     pub(crate) async fn settle(&self, principal: &Principal, consistency: Consistency) -> Result<(), Error> {
         self.node.barrier(consistency, Instant::now() + self.config.request_timeout).await?;

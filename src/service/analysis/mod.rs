@@ -16,4 +16,5 @@ mod step;
 
 pub(crate) use prefixes::{MAX_PREFIXES, Usage};
 pub(crate) use report::{Analysis, LargeKey, TTL_RANGES, protect, protect_command};
+pub(super) use step::check_delimiter;
 pub(crate) use step::{Analyze, DEFAULT_DELIMITER, MAX_DELIMITER_CHARS, MAX_STEP_KEYS};

@@ -55,7 +55,7 @@ impl Analyze {
 }
 
 /// Rejects a delimiter that is empty or too long.
-fn check_delimiter(delimiter: &str) -> Result<(), Error> {
+pub(in crate::service) fn check_delimiter(delimiter: &str) -> Result<(), Error> {
     if (1..=MAX_DELIMITER_CHARS).contains(&delimiter.chars().count()) {
         return Ok(());
     }

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use crate::boxed::boxed;
-use crate::model::{Answer, Command, Denial, Listing, Outcome, Principal, Query, Timestamp, Transaction};
-use crate::raft::{Consistency, KeyScan, Node, Read, Reply};
+use crate::model::{Answer, Command, Denial, Outcome, Principal, Query, Transaction};
+use crate::raft::{Consistency, Node, Read, Reply};
 use crate::service::access::{AuditTrail, Authorizer};
 use crate::service::context::Context;
 use crate::service::error::Error;
@@ -92,19 +92,17 @@ impl Executor {
         self.node.known_accounts(|accounts, now| accounts.refusal(transaction, reads, now))
     }
 
-    /// A page of this shard, if that has the hash slots with this digest.
-    pub(crate) async fn list_covering(
+    /// Reads a page of this shard, if that has the hash slots with this digest.
+    pub(crate) async fn covering<T>(
         &self,
-        context: &Context<'_>,
-        scan: &KeyScan,
         digest: u64,
-        consistency: Consistency,
-    ) -> Result<(Listing, Timestamp), Error> {
+        read: impl Future<Output = Result<T, Error>>,
+    ) -> Result<T, Error> {
         let covers = || {
             self.node.inspect(|store| store.shard().is_some_and(|shard| shard.covers(digest))) == Some(true)
         };
         let has_covered = covers();
-        let page = self.list_here(context, scan, consistency).await?;
+        let page = read.await?;
         if has_covered && covers() { Ok(page) } else { Err(Error::Misrouted) }
     }
 }

@@ -8,8 +8,10 @@ use std::future::Future;
 
 use super::executor::Executor;
 use crate::model::limits::MAX_READ_BYTES;
-use crate::model::{Answer, Command, Item, Key, Listing, Principal, Query, Timestamp, Transaction};
-use crate::raft::{Consistency, KeyScan, Read, View};
+use crate::model::{
+    Answer, Command, Item, Key, Listing, OrderedScan, Principal, Query, Timestamp, Transaction,
+};
+use crate::raft::{Consistency, KeyScan, Read, ShardPage, View};
 use crate::service::context::Context;
 use crate::service::error::Error;
 
@@ -49,6 +51,26 @@ impl Executor {
                 return Ok((page, now));
             }
             drop(page);
+            wait_to_repeat(context, bytes).await?;
+        }
+    }
+
+    /// The same in the order of the keys.
+    pub(crate) async fn list_in_order(
+        &self,
+        context: &Context<'_>,
+        scan: &OrderedScan,
+        consistency: Consistency,
+    ) -> Result<ShardPage, Error> {
+        loop {
+            self.access.check_staleness(consistency)?;
+            let part =
+                self.node.list_in_order(context.principal, scan, consistency, context.deadline).await??;
+            let bytes = part.page.bytes() + size_of_val(part.page.items.as_slice());
+            if context.try_reserve(bytes) {
+                return Ok(part);
+            }
+            drop(part);
             wait_to_repeat(context, bytes).await?;
         }
     }

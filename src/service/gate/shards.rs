@@ -9,11 +9,12 @@ use tokio::runtime::Handle;
 use tokio::time::Instant;
 
 use super::phase::Gate;
+use crate::boxed::boxed;
 use crate::model::codec::{decode_catalog, encode_catalog};
 use crate::model::{Denial, Outcome, Principal, Tag};
 use crate::raft::message::{
-    ExecuteReply, ListReply, ReplyMessage, ShardCall, ShardReply, ShardRequest, ShardResponse, WriteTag,
-    decode_replies,
+    ExecuteReply, ListReply, OrderedReply, ReplyMessage, ShardCall, ShardReply, ShardRequest, ShardResponse,
+    WriteTag, decode_replies,
 };
 use crate::raft::{Reply, Settlement};
 use crate::service::context::{Context, Requester};
@@ -208,11 +209,17 @@ impl Kv {
             ShardCall::List(request) => {
                 let (principal, scan) = request.decode().ok_or(MALFORMED)?;
                 let consistency = consistency_of(request.work.consistency);
-                let page = self
-                    .executor
-                    .list_covering(&context.acting_as(&principal), &scan, request.digest, consistency)
-                    .await?;
-                ShardReply::List(ListReply::encode(page))
+                let context = context.acting_as(&principal);
+                let page = self.executor.list_here(&context, &scan, consistency);
+                ShardReply::List(ListReply::encode(self.executor.covering(request.digest, page).await?))
+            }
+            ShardCall::ListInOrder(request) => {
+                let (digest, consistency) =
+                    (request.list.digest, consistency_of(request.list.work.consistency));
+                let (principal, scan) = request.decode().ok_or(MALFORMED)?;
+                let context = context.acting_as(&principal);
+                let page = boxed(self.executor.list_in_order(&context, &scan, consistency));
+                ShardReply::Ordered(OrderedReply::encode(self.executor.covering(digest, page).await?))
             }
             ShardCall::Content(work) => ShardReply::Records(self.keys.answer_content(context, &work).await?),
             ShardCall::LastIds(work) => ShardReply::Records(self.keys.answer_last_ids(context, &work).await?),

@@ -11,7 +11,7 @@ use crate::model::{Database, Key, Listing, Query, Timestamp, Transaction};
 use crate::raft::{Consistency, KeyScan, Read, Reply};
 use crate::service::context::{Context, Requester};
 use crate::service::error::Error;
-use crate::service::stats::Counters;
+use crate::service::stats::{Counters, Timed};
 
 impl Keys {
     /// An estimate of the reads of a key in the last second, or `None` if it is missing. This is no use of the key.
@@ -38,15 +38,20 @@ impl Keys {
         consistency: Consistency,
     ) -> Result<(Listing, Timestamp), Error> {
         boxed(async move {
-            let timed = self.time("scan", caller, None);
+            let timed = self.begin_scan(caller);
             let context = &timed.context;
-            Counters::bump(&self.counters.scan);
             match self.node.is_sharded() {
                 true => boxed(self.router.route(context)?.list(scan, consistency)).await,
                 false => self.executor.list_here(context, scan, consistency).await,
             }
         })
         .await
+    }
+
+    /// Counts and times a page of a scan.
+    pub(in crate::service) fn begin_scan<'a>(&'a self, caller: &'a Requester) -> Timed<'a> {
+        Counters::bump(&self.counters.scan);
+        self.time("scan", caller, None)
     }
 
     /// A cursor at about a random key of a database.

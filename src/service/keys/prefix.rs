@@ -1,13 +1,16 @@
 //! Counts or removes all keys with a prefix.
 //!
 //! Both scan the whole store page by page, for at most half the request timeout. Another removal continues at the
-//! cursor. Both may miss keys that are written meanwhile.
+//! cursor. Both may miss keys that are written meanwhile. Without shards, a removal takes a protected prefix from its index.
+
+use std::mem;
 
 use bytes::Bytes;
 use tokio::time::Instant;
 
 use super::strings::Keys;
-use crate::model::{Command, Condition, Database, Key, Listing, Mode, Outcome, Transaction};
+use crate::boxed::boxed;
+use crate::model::{Command, Condition, Database, Key, Listing, Mode, OrderedScan, Outcome, Transaction};
 use crate::raft::{Consistency, KeyScan};
 use crate::service::context::Requester;
 use crate::service::error::Error;
@@ -83,7 +86,7 @@ impl Keys {
         request: DeletePrefix,
     ) -> Result<PrefixDeleted, Error> {
         self.access.settle(&caller.principal, Consistency::Linearizable).await?;
-        if !self.access.may_write(&caller.principal, Some(&request.prefix)) {
+        if !self.access.may_clear(&caller.principal, &request.prefix) {
             return Err(Error::Forbidden);
         }
         self.delete_prefix(caller, request).await
@@ -97,9 +100,9 @@ impl Keys {
     ) -> Result<PrefixDeleted, Error> {
         let until = self.half_time();
         let mut scan = KeyScan { database, prefix, cursor, limit: REMOVED_AT_ONCE, values: false };
-        let mut keys = 0;
+        let (mut keys, mut is_first) = (0, true);
         loop {
-            let next = self.delete_page(caller, &scan, scan.cursor == cursor, &mut keys).await;
+            let next = self.delete_page(caller, &scan, mem::take(&mut is_first), &mut keys).await;
             let next = next.map_err(|error| match keys {
                 0 => error,
                 keys => Error::Unconfirmed(format!("{keys} keys were deleted before this error: {error}")),
@@ -119,7 +122,10 @@ impl Keys {
         is_first: bool,
         deleted: &mut u64,
     ) -> Result<Option<u64>, Error> {
-        let page = self.page(caller, scan, is_first).await?;
+        let page = match boxed(self.indexed_page(caller, scan)).await? {
+            Some(page) => page,
+            None => self.page(caller, scan, is_first).await?,
+        };
         let delete = |key| Command::Delete { key, condition: Condition::Always };
         let commands: Vec<Command> = page.items.into_iter().map(|(item, _)| delete(item.key)).collect();
         if commands.is_empty() {
@@ -136,6 +142,19 @@ impl Keys {
             }
         }
         result
+    }
+
+    /// The lowest keys of a deletion, if the prefix has an index. The cursor stays 0, because these keys will be gone.
+    async fn indexed_page(&self, caller: &Requester, scan: &KeyScan) -> Result<Option<Listing>, Error> {
+        let KeyScan { database, prefix, limit, values, cursor } = scan.clone();
+        let scan =
+            OrderedScan { database, prefix, delimiter: String::new(), from: Bytes::new(), limit, values };
+        if cursor != 0 || self.node.is_sharded() || !self.node.is_indexed(&caller.principal, &scan).await {
+            return Ok(None);
+        }
+        let timed = self.begin_scan(caller);
+        let page = self.executor.list_in_order(&timed.context, &scan, Consistency::Linearizable).await?.page;
+        Ok(Some(Listing { items: page.items, cursor: page.next.map(|_| 0), passed_percent: 0 }))
     }
 
     /// The first page of each request is linearizable, because an earlier request may have gone to another node.

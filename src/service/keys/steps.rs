@@ -20,7 +20,7 @@ impl Keys {
         let context = &timed.context;
         self.shards.check_slots(steps.iter().map(|step| step.key().placed()))?;
         if steps.iter().any(|step| matches!(step, Step::Check(Check { value: Some(_), .. }))) {
-            boxed(self.require_value_checks(context)).await?;
+            boxed(self.shards.require_level(Level::ACCESS, "a check of a value", context.deadline)).await?;
         }
         let first_key = steps.first().map(Step::key).cloned();
         let mut guesses = self.guess(context, &steps).await?;
@@ -69,22 +69,6 @@ impl Keys {
             read_limit::check(done.len(), done.iter().map(length))?;
         }
         Ok(done)
-    }
-
-    /// Fails unless every shard can store a check of a value.
-    async fn require_value_checks(&self, context: &Context<'_>) -> Result<(), Error> {
-        if self.node.level() < Level::ACCESS {
-            // This node may not have applied the raise yet.
-            self.node.barrier(Consistency::Linearizable, context.deadline).await?;
-        }
-        if self.shards.common_level(context.deadline).await? >= Level::ACCESS {
-            return Ok(());
-        }
-        let reason = format!(
-            "a check of a value needs feature level {}: run `kvorum cluster level raise` on each shard",
-            Level::ACCESS
-        );
-        Err(Error::Conflict(reason.into()))
     }
 
     /// Guesses which keys of additions with a time to live are present, from this node's state.

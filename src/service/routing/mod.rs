@@ -16,6 +16,7 @@ mod divide;
 mod fan_out;
 mod keys;
 mod libraries;
+mod ordered;
 mod retry;
 mod route;
 mod scan;

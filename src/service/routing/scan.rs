@@ -81,7 +81,8 @@ impl Route<'_> {
     ) -> Result<(Listing, Timestamp), Error> {
         let digest = shard.slots.digest();
         if self.router.shards.is_own(shard) {
-            return self.router.executor.list_covering(self.context, scan, digest, consistency).await;
+            let executor = &self.router.executor;
+            return executor.covering(digest, executor.list_here(self.context, scan, consistency)).await;
         }
         let mut request = ListRequest::encode(*self.context.principal, scan, digest);
         request.work.consistency = consistency_code(consistency);

@@ -5,6 +5,7 @@ use tokio::time::Instant;
 
 use super::directory::Shards;
 use crate::model::{Level, Shard, ShardId};
+use crate::raft::Consistency;
 use crate::raft::message::{StatusReply, StatusRequest};
 use crate::service::error::Error;
 
@@ -21,6 +22,25 @@ impl Shards {
         let statuses = self.statuses_below(own, deadline).await?;
         let levels = statuses.iter().filter_map(|(_, status)| u16::try_from(status.level).ok());
         Ok(levels.map(Level).fold(own, Level::min))
+    }
+
+    /// Fails unless all shards have the level that `what` needs.
+    pub(crate) async fn require_level(
+        &self,
+        level: Level,
+        what: &str,
+        deadline: Instant,
+    ) -> Result<(), Error> {
+        if self.node.level() < level {
+            // This node may not have applied the raise yet.
+            self.node.barrier(Consistency::Linearizable, deadline).await?;
+        }
+        if self.common_level(deadline).await? >= level {
+            return Ok(());
+        }
+        let reason =
+            format!("{what} needs feature level {level}: run `kvorum cluster level raise` on each shard");
+        Err(Error::Conflict(reason.into()))
     }
 
     /// Asks the other shards that may be below `level`. A level never decreases, so the rest need not respond.

@@ -37,6 +37,8 @@ pub(crate) struct Watch {
     pub(crate) keys: WatchKeys,
     /// `None` starts after the last write that was acknowledged before the request.
     pub(crate) after: Option<Bookmark>,
+    /// The watch ends at this position, and waits for no event.
+    pub(crate) until: Option<Bookmark>,
     /// Whether puts carry their values.
     pub(crate) values: bool,
     /// Whether it leaves out the puts that change only a deadline.

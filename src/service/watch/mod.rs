@@ -3,6 +3,7 @@
 mod events;
 mod follow;
 mod listen;
+mod ordered;
 mod positions;
 mod shards;
 mod watcher;

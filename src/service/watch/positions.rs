@@ -7,13 +7,13 @@ use tokio::time::Instant;
 use crate::boxed::{boxed, try_join_all};
 use crate::model::{Bookmark, Listing, Position, Shard};
 use crate::raft::message::StatusRequest;
-use crate::raft::{Consistency, Node};
+use crate::raft::{Consistency, KeyScan, Node};
 use crate::service::access::Authorizer;
 use crate::service::config::Config;
 use crate::service::context::{Context, Requester};
 use crate::service::error::Error;
 use crate::service::keys::Keys;
-use crate::service::request::{KeyPage, ListKeys};
+use crate::service::request::{KeyPage, ListKeys, PageCursor};
 use crate::service::routing::Router;
 use crate::service::shards::Shards;
 use crate::service::watchers::Watchers;
@@ -39,7 +39,21 @@ impl Watches {
     pub(crate) async fn scan_with_position(
         &self,
         caller: &Requester,
-        ListKeys { scan, kind, consistency }: ListKeys,
+        ListKeys { scan, kind, order, consistency }: ListKeys,
+    ) -> Result<KeyPage, Error> {
+        let mut page = match order {
+            Some(order) => boxed(self.list_in_order(caller, scan, order, consistency)).await?,
+            None => self.list_unordered(caller, &scan, consistency).await?,
+        };
+        page.items.retain(|(_, found)| kind.is_none_or(|kind| kind == *found));
+        Ok(page)
+    }
+
+    async fn list_unordered(
+        &self,
+        caller: &Requester,
+        scan: &KeyScan,
+        consistency: Consistency,
     ) -> Result<KeyPage, Error> {
         // Without the barrier, a follower's watch would repeat writes that were acknowledged before the scan.
         let deadline = Context::new(caller, self.config.request_timeout).deadline;
@@ -52,9 +66,8 @@ impl Watches {
             false => self.position(),
         };
         let caller = &Requester { deadline: Some(deadline), ..caller.clone() };
-        let (Listing { mut items, cursor, .. }, now) = self.keys.list(caller, &scan, consistency).await?;
-        items.retain(|(_, found)| kind.is_none_or(|kind| kind == *found));
-        Ok(KeyPage { items, cursor, now, position })
+        let (Listing { items, cursor, .. }, now) = self.keys.list(caller, scan, consistency).await?;
+        Ok(KeyPage { items, folders: None, cursor: cursor.map(PageCursor::Slot), now, position })
     }
 
     /// Positions that the shards had a moment ago. `None` without shards, and before all have been probed.

@@ -35,6 +35,10 @@ pub(crate) struct Polls {
     positions: Vec<Position>,
     /// By the place of the shard. Its first response comes at once, with the events that it has.
     has_responded: Vec<bool>,
+    /// By the place of the shard: whether its last response had no event.
+    was_idle: Vec<bool>,
+    /// Whether requests wait for events.
+    waits: bool,
     open: FuturesUnordered<BoxFuture<'static, Polled>>,
     ready: Option<Polled>,
 }
@@ -77,13 +81,30 @@ impl Polls {
         }
         let (watches, open) = (Arc::clone(watches), FuturesUnordered::new());
         let has_responded = vec![false; positions.len()];
-        let polls = Polls { watches, request, database, layout, positions, has_responded, open, ready: None };
+        let (was_idle, waits) = (has_responded.clone(), watch.until.is_none());
+        let polls = Polls {
+            watches,
+            request,
+            database,
+            layout,
+            positions,
+            has_responded,
+            was_idle,
+            waits,
+            open,
+            ready: None,
+        };
         (0..polls.positions.len()).for_each(|place| polls.poll(place));
         Ok(polls)
     }
 
     pub(crate) fn bookmark(&self) -> Bookmark {
         Bookmark::new(self.layout, &self.positions).expect("some shard owns hash slots")
+    }
+
+    /// The position in each shard, and whether its last response had no event.
+    pub(crate) fn positions(&self) -> impl Iterator<Item = (Position, bool)> {
+        self.positions.iter().copied().zip(self.was_idle.iter().copied())
     }
 
     pub(crate) fn have_all_responded(&self) -> bool {
@@ -122,10 +143,13 @@ impl Polls {
                 more: event.more,
             })
         };
+        self.was_idle[place] = events.is_empty();
         let events = events.into_iter().map(decode).collect::<Option<_>>().ok_or(Error::Internal)?;
         self.positions[place] = position.parse()?;
         self.has_responded[place] = true;
-        self.poll(place);
+        if self.waits || !self.was_idle[place] {
+            self.poll(place);
+        }
         Ok(events)
     }
 
@@ -134,7 +158,7 @@ impl Polls {
         let request = WatchRequest {
             after: position.to_string(),
             waits: true,
-            is_immediate: !self.has_responded[place],
+            is_immediate: !self.waits || !self.has_responded[place],
             ..self.request.clone()
         };
         let poll = async move {
@@ -192,6 +216,7 @@ impl Watches {
             database,
             keys,
             after: None,
+            until: None,
             values: request.values,
             skips_ttl_only: request.skips_ttl_only,
         };

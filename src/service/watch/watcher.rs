@@ -29,7 +29,7 @@ use super::positions::Watches;
 use super::shards::Polls;
 use crate::boxed::boxed;
 use crate::model::limits::MAX_LONG_KEY_BYTES;
-use crate::model::{Bookmark, Principal, Query, SlotSet};
+use crate::model::{Bookmark, Position, Principal, Query, SlotSet};
 use crate::raft::{Consistency, FeedReader};
 use crate::service::context::{Context, Requester};
 use crate::service::error::Error;
@@ -59,6 +59,8 @@ pub(crate) struct Watcher {
     principal: Principal,
     request: Watch,
     source: Source,
+    /// The end of this node's feed at the start.
+    end: u64,
     registration: Registration,
     /// When the next progress mark is due; `None` before the acknowledgement.
     progress_due: Option<Instant>,
@@ -107,6 +109,17 @@ impl Watcher {
             reader.peek()?;
             Source::Feed(reader)
         };
+        if let Some(until) = &request.until {
+            let start = request.after.clone().unwrap_or_else(|| source.position());
+            if until.layout != start.layout {
+                return Err(Error::Compacted);
+            }
+            if !start.positions().all(|position| until.has_reached(position)) {
+                let reason = "until must be a position of this cluster that is not before after";
+                return Err(Error::InvalidArgument(reason.to_owned()));
+            }
+        }
+        let end = watches.node.feed().end().index;
         let registration = watches.watchers.register(&watches.node, watches.config.accounts.max_stale)?;
         Ok(Watcher {
             watches,
@@ -114,6 +127,7 @@ impl Watcher {
             principal: caller.principal,
             request,
             source,
+            end,
             registration,
             progress_due: None,
             is_stopped: false,
@@ -136,7 +150,7 @@ impl Watcher {
             let events = self.read()?;
             // A last update lets an idle watcher resume elsewhere from a recent position.
             self.is_stopped = self.draining.is_cancelled();
-            if !events.is_empty() || self.is_stopped || Instant::now() >= progress_due {
+            if !events.is_empty() || self.is_stopped || self.is_finished() || Instant::now() >= progress_due {
                 return Ok(self.update(events));
             }
             tokio::select! {
@@ -154,7 +168,7 @@ impl Watcher {
         stream::unfold(Some(self), |watcher| async move {
             let mut watcher = watcher?;
             let update = watcher.next().await;
-            let rest = update.is_ok().then_some(watcher);
+            let rest = (update.is_ok() && !watcher.is_finished()).then_some(watcher);
             Some((update, rest))
         })
     }
@@ -163,9 +177,7 @@ impl Watcher {
     /// before the watch started.
     pub(crate) async fn page(mut self, limit: usize, wait: Duration) -> Result<Changes, Error> {
         let started = Instant::now();
-        let end = self.watches.node.feed().end().index;
-        let mut page =
-            Changes { events: Vec::new(), position: self.source.position(), waited: Duration::ZERO };
+        let mut page = Changes { events: Vec::new(), position: self.position(), waited: Duration::ZERO };
         let mut bytes = 0;
         loop {
             if self.registration.is_behind() {
@@ -179,7 +191,10 @@ impl Watcher {
                     return Ok(page);
                 }
             }
-            if !self.source.has_reached(end) {
+            if self.is_finished() {
+                return Ok(Changes { position: self.position(), ..page });
+            }
+            if self.request.until.is_some() || !self.source.has_reached(self.end) {
                 self.source.readable().await;
                 continue;
             }
@@ -187,7 +202,7 @@ impl Watcher {
             let deadline = started + if is_draining { wait.min(DRAINING_WAIT) } else { wait };
             let now = Instant::now();
             if !page.events.is_empty() || now >= deadline {
-                return Ok(Changes { position: self.source.position(), ..page });
+                return Ok(Changes { position: self.position(), ..page });
             }
             tokio::select! {
                 biased;
@@ -202,7 +217,17 @@ impl Watcher {
 
     fn update(&mut self, events: Vec<Event>) -> Update {
         self.progress_due = Some(Instant::now() + PROGRESS_INTERVAL);
-        Update { events, position: self.source.position() }
+        Update { events, position: self.position() }
+    }
+
+    fn position(&self) -> Bookmark {
+        let position = self.source.position();
+        self.request.until.as_ref().map(|until| position.at_most(until)).unwrap_or(position)
+    }
+
+    /// Whether a watch with an end has had its last event.
+    fn is_finished(&self) -> bool {
+        self.request.until.as_ref().is_some_and(|until| self.source.has_passed(until, self.end))
     }
 
     fn read(&mut self) -> Result<Vec<Event>, Error> {
@@ -220,6 +245,10 @@ impl Watcher {
             }
             Source::Feed(reader) => self.request.read(reader, node.clock_offset())?,
         };
+        if let Some(until) = &self.request.until {
+            events.retain(|event| until.has_reached(event.position.first));
+            events.iter_mut().for_each(|event| event.position = event.position.at_most(until));
+        }
         self.request.authorize(node, &self.principal, &mut events)?;
         Ok(events)
     }
@@ -238,6 +267,18 @@ impl Source {
         match self {
             Source::Feed(reader) => reader.position().index >= end,
             Source::Shards(polls) => polls.have_all_responded(),
+        }
+    }
+
+    /// Whether each shard is read up to `until`, or else to its end. A position in the future is not waited for.
+    fn has_passed(&self, until: &Bookmark, end: u64) -> bool {
+        let position = self.position();
+        let is_passed = |own: Position| {
+            until.positions().any(|last| last.cluster == own.cluster && position.has_reached(last))
+        };
+        match self {
+            Source::Feed(reader) => is_passed(reader.position()) || reader.position().index >= end,
+            Source::Shards(polls) => polls.positions().all(|(own, was_idle)| is_passed(own) || was_idle),
         }
     }
 

@@ -89,6 +89,11 @@ impl<'a> Rights<'a> {
         self.judge_both(|permissions| permissions.allow_modes(needed, key))
     }
 
+    /// Checks `access` to every key with a prefix.
+    pub(crate) fn on_prefix(&self, access: Access, prefix: &[u8]) -> Result<(), Denial> {
+        self.judge_both(|permissions| permissions.allow_prefix(access, prefix))
+    }
+
     /// Checks `access` to every key.
     pub(crate) fn on_all_keys(&self, access: Access) -> Result<(), Denial> {
         self.judge_both(|permissions| permissions.allow_all(access))

@@ -75,7 +75,14 @@ impl Source {
             Filter::Keys { database, prefix } => {
                 // People type `session:*` for the prefix `session:`.
                 let keys = WatchKeys::Prefix(prefix.strip_suffix(b"*").unwrap_or(prefix).to_vec().into());
-                let watch = Watch { database: *database, keys, after, values: false, skips_ttl_only: false };
+                let watch = Watch {
+                    database: *database,
+                    keys,
+                    after,
+                    until: None,
+                    values: false,
+                    skips_ttl_only: false,
+                };
                 Ok(Source::Keys(Box::new(gate.watch(&principal.into(), watch).await?)))
             }
             Filter::Channels { pattern } => {

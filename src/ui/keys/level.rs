@@ -9,7 +9,7 @@ use super::list::memory;
 use super::order::Natural;
 use crate::model::{Item, Kind};
 
-const DELIMITER: u8 = b':';
+const DELIMITERS: &[u8] = b":/";
 
 /// Longest name of a folder. Addresses list the open ones.
 const MAX_FOLDER_BYTES: usize = 256;
@@ -85,7 +85,7 @@ impl Level {
     /// Whether the key is directly in this level, and the name of its entry.
     fn entry_of<'k>(&self, key: &'k [u8]) -> (bool, Natural<&'k [u8]>) {
         let rest = key.get(self.prefix_bytes..key.len().min(MAX_FOLDER_BYTES)).unwrap_or_default();
-        match rest.iter().position(|byte| *byte == DELIMITER) {
+        match rest.iter().position(|byte| DELIMITERS.contains(byte)) {
             Some(at) => (false, Natural(&key[..=self.prefix_bytes + at])),
             None => (true, Natural(key)),
         }

@@ -188,3 +188,23 @@ fn a_pattern_finds_the_members_of_a_large_sorted_set() {
     );
     assert!(!page.contains(">Rank<"), "a match has no rank");
 }
+
+/// Goal: no folder or cursor of an ordered listing tells of a hidden key, also where the prefix has an index.
+#[test]
+fn an_ordered_listing_hides_what_a_scan_hides() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let node = Node::start(directory.path());
+    let admin = first_admin(&node, "ada");
+    let bob = admin.add(&node, "bob", "editor", &json!([{ "prefix": "cfg/b/", "access": "write" }]));
+    let steps = ["cfg/a/1", "cfg/b/1", "cfg/c/1"].map(|key| json!({ "op": "set", "key": key, "value": "v" }));
+    assert_eq!(admin.ask(&node, "POST", "/v1/batch", &json!({ "steps": steps })).status, 200);
+    let list = |holder: &Holder| {
+        let page = holder.send_with(&node, "GET", "/v1/kv?prefix=cfg/&delimiter=/&limit=1", &[], b"").json();
+        (page["prefixes"].clone(), page["cursor"].is_null())
+    };
+    for _ in 0..2 {
+        assert_eq!([&admin, &bob].map(list), [(json!(["cfg/a/"]), false), (json!(["cfg/b/"]), true)]);
+        let rule = json!({ "class": "never", "prefix": "cfg/" });
+        assert_eq!(admin.ask(&node, "PUT", "/v1/eviction/rules", &rule).status, 200);
+    }
+}

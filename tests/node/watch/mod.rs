@@ -4,6 +4,7 @@ mod dashboard;
 mod events;
 mod lifetime;
 mod manual;
+mod ordered;
 mod pages;
 mod positions;
 mod protected;

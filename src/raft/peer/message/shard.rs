@@ -13,7 +13,10 @@ use super::batch::CrossingMessage;
 use super::envelope::Id;
 use super::leader::Subscribers;
 use super::stats::{ShardStats, StatsRequest};
-use super::work::{ExecuteReply, ExecuteRequest, KeyMessage, ListReply, ListRequest, ReplyMessage, Work};
+use super::work::{
+    ExecuteReply, ExecuteRequest, KeyMessage, ListReply, ListRequest, OrderedReply, OrderedRequest,
+    ReplyMessage, Work,
+};
 use crate::model::{Policy, StoreLimits, Tag};
 
 #[derive(Clone, PartialEq, Message)]
@@ -34,7 +37,7 @@ pub(crate) struct ShardRequest {
     pub(crate) tag: Option<WriteTag>,
     #[prost(
         oneof = "ShardCall",
-        tags = "10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 30, 31, 35, 36, 37, 40, 41"
+        tags = "10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 30, 31, 35, 36, 37, 40, 41"
     )]
     pub(crate) call: Option<ShardCall>,
 }
@@ -92,6 +95,8 @@ pub(crate) enum ShardCall {
     CopyAccounts(()),
     #[prost(message, tag = "24")]
     KillScript(()),
+    #[prost(message, tag = "25")]
+    ListInOrder(OrderedRequest),
     /// Asks for the stats of all members.
     #[prost(message, tag = "30")]
     Stats(StatsRequest),
@@ -130,7 +135,10 @@ pub(crate) struct ShardResponse {
     pub(crate) term: u64,
     #[prost(uint64, tag = "5")]
     pub(crate) applied_index: u64,
-    #[prost(oneof = "ShardReply", tags = "10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 30, 31, 37, 40, 41")]
+    #[prost(
+        oneof = "ShardReply",
+        tags = "10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 25, 30, 31, 37, 40, 41"
+    )]
     pub(crate) reply: Option<ShardReply>,
 }
 
@@ -161,6 +169,8 @@ pub(crate) enum ShardReply {
     Accounts(AccountsReply),
     #[prost(bool, tag = "20")]
     Flag(bool),
+    #[prost(message, tag = "25")]
+    Ordered(OrderedReply),
     #[prost(message, tag = "30")]
     Stats(ShardStats),
     #[prost(uint64, tag = "31")]

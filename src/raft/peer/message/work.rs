@@ -7,9 +7,12 @@ use prost::Message;
 use super::batch::{AbsenceMessage, BatchMessage, RepliesMessage};
 use super::forward::{Forwarded, ItemMessage, Parts, ReadAt, frames};
 use crate::commands::{Batch, Replies};
+use crate::model::limits::MAX_SCAN_ITEMS;
 use crate::model::{
-    Database, Key, Kind, Level, Listing, LogEntry, Mode, Principal, Query, Timestamp, Transaction, codec,
+    Database, Key, Kind, Level, Listing, LogEntry, Mode, OrderedPage, OrderedScan, Principal, Query,
+    Timestamp, Transaction, codec,
 };
+use crate::raft::ShardPage;
 use crate::raft::proposal::Reply;
 use crate::store::KeyScan;
 
@@ -79,6 +82,29 @@ pub(crate) struct ListReply {
     now_ms: u64,
     #[prost(uint32, tag = "5")]
     passed_percent: u32,
+}
+
+/// Needs feature level 10.
+#[derive(Clone, PartialEq, Message)]
+pub(crate) struct OrderedRequest {
+    #[prost(message, required, tag = "1")]
+    pub(crate) list: ListRequest,
+    #[prost(string, tag = "2")]
+    delimiter: String,
+    #[prost(bytes = "bytes", tag = "3")]
+    from: Bytes,
+}
+
+#[derive(Clone, PartialEq, Message)]
+pub(crate) struct OrderedReply {
+    #[prost(message, required, tag = "1")]
+    list: ListReply,
+    #[prost(bytes = "bytes", repeated, tag = "2")]
+    folders: Vec<Bytes>,
+    #[prost(bytes = "bytes", optional, tag = "3")]
+    next: Option<Bytes>,
+    #[prost(string, tag = "4")]
+    position: String,
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -187,6 +213,36 @@ impl ListReply {
         });
         let (items, passed_percent) = (items.collect::<Option<_>>()?, self.passed_percent.try_into().ok()?);
         Some((Listing { items, cursor: self.cursor, passed_percent }, Timestamp(self.now_ms)))
+    }
+}
+
+impl OrderedRequest {
+    pub(crate) fn encode(principal: Principal, scan: &OrderedScan, digest: u64) -> OrderedRequest {
+        let OrderedScan { database, prefix, delimiter, from, limit, values } = scan.clone();
+        let list =
+            ListRequest::encode(principal, &KeyScan { database, cursor: 0, limit, prefix, values }, digest);
+        OrderedRequest { list, delimiter, from }
+    }
+
+    pub(crate) fn decode(self) -> Option<(Principal, OrderedScan)> {
+        let OrderedRequest { list, delimiter, from } = self;
+        let (principal, KeyScan { database, limit, prefix, values, .. }) = list.decode()?;
+        let limit = limit.clamp(1, MAX_SCAN_ITEMS);
+        Some((principal, OrderedScan { database, prefix, delimiter, from, limit, values }))
+    }
+}
+
+impl OrderedReply {
+    pub(crate) fn encode(ShardPage { page, position, now }: ShardPage) -> OrderedReply {
+        let OrderedPage { items, folders, next } = page;
+        let list = ListReply::encode((Listing { items, ..Listing::default() }, now));
+        OrderedReply { list, folders, next, position: position.to_string() }
+    }
+
+    pub(crate) fn decode(self, database: Database) -> Option<ShardPage> {
+        let OrderedReply { list, folders, next, position } = self;
+        let (Listing { items, .. }, now) = list.decode(database)?;
+        Some(ShardPage { page: OrderedPage { items, folders, next }, position: position.parse().ok()?, now })
     }
 }
 

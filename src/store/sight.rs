@@ -1,0 +1,99 @@
+//! [`Sight`]: the keys of one database that a principal may read.
+
+use std::ops::Range;
+
+use bytes::Bytes;
+
+use super::accounts::Rights;
+use super::read::item;
+use super::state::Store;
+use crate::model::limits::{MAX_SCAN_BYTES, MAX_SCAN_ITEMS, MAX_SCAN_SLOTS};
+use crate::model::{Access, Database, Denial, Item, Key, Kind, Listing, Principal, Role, Slot, Timestamp};
+use crate::store::KeyScan;
+use crate::store::keyspace::Record;
+
+/// A key whose deadline is at or before `now` is absent.
+pub(crate) struct Sight<'a> {
+    pub(super) store: &'a Store,
+    pub(super) rights: Rights<'a>,
+    pub(super) now: Timestamp,
+    pub(super) database: Database,
+}
+
+impl Store {
+    pub(crate) fn sight(
+        &self,
+        principal: &Principal,
+        now: Timestamp,
+        database: Database,
+    ) -> Result<Sight<'_>, Denial> {
+        let rights = self.accounts.rights(principal, now);
+        rights.as_role(Role::Reader)?;
+        Ok(Sight { store: self, rights, now, database })
+    }
+}
+
+impl Sight<'_> {
+    /// Whether the key, if there is one, is readable and belongs to this shard.
+    pub(crate) fn sees(&self, key: &[u8]) -> bool {
+        self.rights.on_key(Access::Read, key).is_ok() && self.store.owns(self.database, key)
+    }
+
+    pub(crate) fn find(&self, key: Bytes, with_value: bool) -> Option<(Item, Kind)> {
+        let key = Key::new(key).ok().filter(|key| self.sees(key.as_bytes()))?.in_database(self.database);
+        let record = self.store.lookup(self.now, &key)?;
+        Some((item(key, &record, with_value), record.kind()))
+    }
+
+    /// The shortest start of `prefix` whose keys all fall to one eviction rule that protects them. `None` without such
+    /// a rule, or if some keys with `prefix` are hidden.
+    pub(crate) fn protected_prefix(&self, prefix: &Bytes) -> Option<Bytes> {
+        self.rights.on_prefix(Access::Read, prefix).ok()?;
+        self.store.registry().eviction_rules().protected_prefix(self.database, prefix)
+    }
+
+    /// A cursor is the next slot. An entry keeps its slot for life, so one that is present during the whole
+    /// scan comes out exactly once, whatever is written meanwhile and whichever node answers the pages.
+    pub(super) fn scan(&self, scan: &KeyScan) -> Listing {
+        let (slots, end) = self.next_slots(scan.cursor);
+        let limit = scan.limit.clamp(1, MAX_SCAN_ITEMS);
+        let (mut items, mut bytes, mut next) = (Vec::new(), 0, slots.end);
+        for (at, record) in self.records(slots, &scan.prefix) {
+            let key = Key::new(Bytes::copy_from_slice(record.key())).expect("stored keys were checked");
+            let item = item(key.in_database(self.database), &record, scan.values);
+            bytes += item.bytes();
+            items.push((item, record.kind()));
+            if items.len() >= limit || bytes >= MAX_SCAN_BYTES {
+                next = at + 1;
+                break;
+            }
+        }
+        let passed_percent = (100 * u64::from(next) / u64::from(end.max(1))) as u8;
+        Listing { items, cursor: (next < end).then_some(u64::from(next)), passed_percent }
+    }
+
+    /// As [`Sight::scan`] without a limit, and without copies.
+    pub(crate) fn visit_keys(&self, cursor: u64, prefix: &[u8], mut visit: impl FnMut(&[u8])) -> Option<u64> {
+        let (slots, end) = self.next_slots(cursor);
+        let next = slots.end;
+        self.records(slots, prefix).for_each(|(_, record)| visit(record.key()));
+        (next < end).then_some(u64::from(next))
+    }
+
+    /// The slots that one hold visits, and the end of all slots.
+    fn next_slots(&self, cursor: u64) -> (Range<u32>, u32) {
+        let end = self.store.databases.get(self.database).map_or(0, |keyspace| keyspace.slots.end());
+        let start = u32::try_from(cursor).unwrap_or(u32::MAX).min(end);
+        (start..start.saturating_add(MAX_SCAN_SLOTS as u32).min(end), end)
+    }
+
+    fn records(&self, slots: Range<u32>, prefix: &[u8]) -> impl Iterator<Item = (u32, Record<'_>)> {
+        let keyspace = self.store.databases.get(self.database);
+        slots.filter_map(move |at| {
+            let record = keyspace?.records.at(keyspace?.slots.get(Slot(at))?);
+            let key = record.key();
+            (key.starts_with(prefix) && !record.is_expired(self.now) && self.sees(key))
+                .then_some((at, record))
+        })
+    }
+}
