@@ -135,7 +135,11 @@ fn text(value: &Value) -> &str {
 fn check_replies(link: &mut Link, expected: &Value) {
     let ask = |command| link.ask(&text(command).split(' ').collect::<Vec<_>>());
     let replies: Vec<u8> = expected["commands"].as_array().expect("a list").iter().flat_map(ask).collect();
-    assert!(replies == text(&expected["replies"]).as_bytes(), "the collections differ");
+    // A user with key prefixes had no command of `@admin`, though those releases did not show that.
+    let rules =
+        |commands: &str| format!("${}\r\n{commands}\r\n$4\r\nkeys\r\n$11\r\n~one ~app:*", commands.len());
+    let recorded = text(&expected["replies"]).replace(&rules("+@all"), &rules("+@all -@admin"));
+    assert!(replies == recorded.as_bytes(), "the collections differ");
 }
 
 /// Reserves the recorded addresses, by which the nodes know each other.

@@ -66,7 +66,7 @@ fn no_restriction_is_ignored() {
     fs::write(server.path("users.acl"), "user a on\n\nuser b on >secret (+get ~a)").unwrap();
     for (line, text) in [
         ("--user app on secret", "rule 2"),
-        ("--user app on >secret ~a*b", "rule 3"),
+        ("--user app on >secret %X~a", "rule 3"),
         ("--user app on --user APP off", "earlier line"),
         ("--user app on --aclfile users.acl", "either"),
         ("--aclfile users.acl", "users.acl:3"),
