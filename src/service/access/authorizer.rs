@@ -149,7 +149,7 @@ impl Authorizer {
     }
 
     /// The number and the label of a principal's token. Empty for any other login.
-    pub(super) fn token_of(&self, principal: &Principal) -> String {
+    pub(in crate::service) fn token_of(&self, principal: &Principal) -> String {
         let Principal::Credential(id) = *principal else { return String::new() };
         self.node.known_accounts(|accounts, _| {
             let token = accounts.credential(id).filter(|held| !held.kind.is_session());
@@ -225,14 +225,6 @@ impl Authorizer {
         self.node.known_accounts(|accounts, now| {
             let rights = accounts.rights(principal, now);
             key.map_or_else(|| rights.as_role(Role::Editor), |key| rights.on_key(Access::Write, key)).is_ok()
-        })
-    }
-
-    /// Whether `principal` may list and delete every key with a prefix.
-    pub(crate) fn may_clear(&self, principal: &Principal, prefix: &[u8]) -> bool {
-        self.node.known_accounts(|accounts, now| {
-            let rights = accounts.rights(principal, now);
-            rights.on_prefix(Access::Read, prefix).and(rights.on_prefix(Access::Write, prefix)).is_ok()
         })
     }
 

@@ -86,7 +86,7 @@ impl Keys {
         request: DeletePrefix,
     ) -> Result<PrefixDeleted, Error> {
         self.access.settle(&caller.principal, Consistency::Linearizable).await?;
-        if !self.access.may_clear(&caller.principal, &request.prefix) {
+        if !self.access.may_write(&caller.principal, Some(&request.prefix)) {
             return Err(Error::Forbidden);
         }
         self.delete_prefix(caller, request).await
@@ -94,6 +94,19 @@ impl Keys {
 
     /// Deletes the keys with a prefix that the caller can see. After an error some of them may be gone.
     pub(crate) async fn delete_prefix(
+        &self,
+        caller: &Requester,
+        request: DeletePrefix,
+    ) -> Result<PrefixDeleted, Error> {
+        let (database, prefix) = (request.database.number(), request.prefix.escape_ascii());
+        let token = self.access.token_of(&caller.principal);
+        let about = format!("database {database}, prefix \"{prefix}\" {token}");
+        self.audit
+            .audited(caller, "delete-prefix", about.trim_end(), self.delete_pages(caller, request))
+            .await
+    }
+
+    async fn delete_pages(
         &self,
         caller: &Requester,
         DeletePrefix { database, prefix, cursor }: DeletePrefix,

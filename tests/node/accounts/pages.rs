@@ -208,3 +208,22 @@ fn an_ordered_listing_hides_what_a_scan_hides() {
         assert_eq!(admin.ask(&node, "PUT", "/v1/eviction/rules", &rule).status, 200);
     }
 }
+
+/// Goal: the audit trail names the prefix and the token of a deletion by prefix.
+#[test]
+fn a_deletion_by_prefix_is_audited() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let node = Node::start(directory.path());
+    let admin = first_admin(&node, "ada");
+    let bob = admin.add(&node, "bob", "editor", &json!([]));
+    let (job, id) = bob.token(&node, &json!({ "label": "cleanup" }));
+    assert_eq!(job.ask(&node, "POST", "/v1/prefix/delete", &json!({ "prefix": "cfg/" })).status, 200);
+    let expected = json!(["bob", format!("database 0, prefix \"cfg/\" token {id} (cleanup)")]);
+    eventually("the entry", || {
+        let trail = admin.send_with(&node, "GET", "/v1/audit", &[], b"").json();
+        let entry =
+            trail["items"].as_array()?.iter().find(|entry| entry["action"] == "delete-prefix")?.clone();
+        assert_eq!(json!([entry["user"], entry["about"]]), expected);
+        Some(())
+    });
+}
