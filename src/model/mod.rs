@@ -71,7 +71,7 @@ pub(crate) use library::{Declaration, FunctionFlags, KEY_LOCKING_FLAG, Library, 
 pub(crate) use log_room::{LogRoom, WriteKind};
 pub(crate) use message::{Message, Notifications, Scope, Signal};
 pub(crate) use mutation::{Base, Edit, Element, Mutation, Patch, Premises, Round};
-pub(crate) use order::{OrderedPage, OrderedScan, Window};
+pub(crate) use order::{OrderedPage, OrderedScan, ShardPage, Window};
 pub(crate) use outcome::FailedCheck;
 pub use outcome::{Outcome, Reason};
 pub(crate) use parameters::Parameter;

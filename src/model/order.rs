@@ -2,12 +2,12 @@
 //!
 //! A key's *name* in a listing is its folder if it has one, and else the key. Pages and cursors order these names.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 
 use super::limits::MAX_SCAN_BYTES;
-use super::{Database, Item, Kind};
+use super::{Database, Item, Kind, Position, Timestamp};
 
 /// Asks for a page of an ordered listing.
 #[derive(Clone, Debug)]
@@ -30,6 +30,14 @@ pub(crate) struct OrderedPage {
     pub(crate) folders: Vec<Bytes>,
     /// The `from` of the next page, which is the shortest text between the two. `None` at the end.
     pub(crate) next: Option<Bytes>,
+}
+
+/// A page of one shard.
+pub(crate) struct ShardPage {
+    pub(crate) page: OrderedPage,
+    pub(crate) position: Position,
+    /// The time from which the times to live count.
+    pub(crate) now: Timestamp,
 }
 
 /// The lowest names of a page among keys that come in any order.
@@ -58,7 +66,7 @@ impl OrderedPage {
     pub(crate) fn merge(scan: &OrderedScan, parts: Vec<OrderedPage>) -> OrderedPage {
         let end = parts.iter().filter_map(|part| part.next.clone()).min();
         let mut window = Window { end, ..Window::new(scan) };
-        let mut items = HashMap::new();
+        let mut items = BTreeMap::new();
         for part in parts {
             part.folders.iter().for_each(|folder| window.add(folder));
             for found in part.items {

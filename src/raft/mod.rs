@@ -57,7 +57,6 @@ pub(crate) use datadir::{
 };
 pub use datadir::{Restored, recover, replay_log, restore};
 pub use error::{AdminError, ClusterError, Failure, ReadError, WriteError};
-pub(crate) use node::ShardPage;
 pub use node::{Backup, Consistency, Node, Read};
 pub use options::{Lifetimes, Motive, Options, Pause, Restore, YieldPolicy};
 pub(crate) use options::{UndoWindow, run_long};

@@ -3,35 +3,14 @@
 use bytes::Bytes;
 
 use super::accounts::Rights;
-use super::sight::Sight;
+use super::sight::{KeyScan, Sight, item};
 use super::state::Store;
 use crate::model::{
-    Access, Answer, Database, Demand, Denial, Found, Item, Key, Kind, Listing, Principal, Query, StreamId,
+    Access, Answer, Database, Demand, Denial, Found, Key, Kind, Listing, Principal, Query, StreamId,
     Timestamp, Version,
 };
 use crate::store::collection::{Stream, supply};
 use crate::store::keyspace::{Record, WINDOW};
-
-/// Asks for a page of the keys of a database.
-#[derive(Clone, Debug)]
-pub(crate) struct KeyScan {
-    pub(crate) database: Database,
-    /// 0, or the cursor of the page before.
-    pub(crate) cursor: u64,
-    pub(crate) limit: usize,
-    pub(crate) prefix: Bytes,
-    /// Whether strings come with their values.
-    pub(crate) values: bool,
-}
-
-impl KeyScan {
-    /// The scan that a query is, if it is one.
-    pub(crate) fn from_query(query: &Query) -> Option<KeyScan> {
-        let Query::Scan { cursor, limit, prefix, values } = query else { return None };
-        let (cursor, limit, values) = (*cursor, *limit, *values);
-        Some(KeyScan { database: Database::DEFAULT, cursor, limit, prefix: prefix.clone(), values })
-    }
-}
 
 impl Store {
     /// Answers a query. A key whose deadline is at or before `now` is absent; callers pass [`Store::now`], or
@@ -137,15 +116,5 @@ fn found(key: &Key, record: &Record<'_>) -> Answer {
     match record.kind() {
         Kind::String => Answer::Value(Some(Found { value: record.string(), version, deadline, slot })),
         _ => Answer::Collection(Found { value: Bytes::new(), version, deadline, slot }),
-    }
-}
-
-pub(super) fn item(key: Key, record: &Record<'_>, with_value: bool) -> Item {
-    Item {
-        key,
-        size: record.size() as u64,
-        version: Version(record.version()),
-        deadline: record.deadline(),
-        value: (with_value && record.kind() == Kind::String).then(|| record.string()),
     }
 }

@@ -5,12 +5,33 @@ use std::ops::Range;
 use bytes::Bytes;
 
 use super::accounts::Rights;
-use super::read::item;
 use super::state::Store;
 use crate::model::limits::{MAX_SCAN_BYTES, MAX_SCAN_ITEMS, MAX_SCAN_SLOTS};
-use crate::model::{Access, Database, Denial, Item, Key, Kind, Listing, Principal, Role, Slot, Timestamp};
-use crate::store::KeyScan;
+use crate::model::{
+    Access, Database, Denial, Item, Key, Kind, Listing, Principal, Query, Role, Slot, Timestamp, Version,
+};
 use crate::store::keyspace::Record;
+
+/// Asks for a page of the keys of a database.
+#[derive(Clone, Debug)]
+pub(crate) struct KeyScan {
+    pub(crate) database: Database,
+    /// 0, or the cursor of the page before.
+    pub(crate) cursor: u64,
+    pub(crate) limit: usize,
+    pub(crate) prefix: Bytes,
+    /// Whether strings come with their values.
+    pub(crate) values: bool,
+}
+
+impl KeyScan {
+    /// The scan that a query is, if it is one.
+    pub(crate) fn from_query(query: &Query) -> Option<KeyScan> {
+        let Query::Scan { cursor, limit, prefix, values } = query else { return None };
+        let (cursor, limit, values) = (*cursor, *limit, *values);
+        Some(KeyScan { database: Database::DEFAULT, cursor, limit, prefix: prefix.clone(), values })
+    }
+}
 
 /// A key whose deadline is at or before `now` is absent.
 pub(crate) struct Sight<'a> {
@@ -95,5 +116,15 @@ impl Sight<'_> {
             (key.starts_with(prefix) && !record.is_expired(self.now) && self.sees(key))
                 .then_some((at, record))
         })
+    }
+}
+
+pub(super) fn item(key: Key, record: &Record<'_>, with_value: bool) -> Item {
+    Item {
+        key,
+        size: record.size() as u64,
+        version: Version(record.version()),
+        deadline: record.deadline(),
+        value: (with_value && record.kind() == Kind::String).then(|| record.string()),
     }
 }

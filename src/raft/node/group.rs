@@ -21,9 +21,9 @@ use tokio::time::{Duration, Instant};
 
 use super::core::{Core, Peers};
 use super::host::Host;
+use super::indexes::Indexes;
 use super::lag::Lag;
 use super::leadership::Leadership;
-use super::order::Indexes;
 use super::sizer::Sizer;
 use crate::clock::Stopwatch;
 use crate::commands::Batch;

@@ -25,6 +25,7 @@ mod group;
 mod handle;
 mod health;
 mod host;
+mod indexes;
 mod lag;
 mod leadership;
 mod maintenance;
@@ -51,4 +52,3 @@ mod writes;
 
 pub use backup::Backup;
 pub use handle::{Consistency, Node, Read};
-pub(crate) use order::ShardPage;

@@ -9,9 +9,9 @@ use std::future::Future;
 use super::executor::Executor;
 use crate::model::limits::MAX_READ_BYTES;
 use crate::model::{
-    Answer, Command, Item, Key, Listing, OrderedScan, Principal, Query, Timestamp, Transaction,
+    Answer, Command, Item, Key, Listing, OrderedScan, Principal, Query, ShardPage, Timestamp, Transaction,
 };
-use crate::raft::{Consistency, KeyScan, Read, ShardPage, View};
+use crate::raft::{Consistency, KeyScan, Read, View};
 use crate::service::context::Context;
 use crate::service::error::Error;
 

@@ -3,9 +3,9 @@
 use super::retry::{Attempt, Routed};
 use super::route::Route;
 use crate::boxed::try_join_all;
-use crate::model::{Bookmark, OrderedPage, OrderedScan, Shard, Timestamp};
+use crate::model::{Bookmark, OrderedPage, OrderedScan, Shard, ShardPage, Timestamp};
+use crate::raft::Consistency;
 use crate::raft::message::{OrderedRequest, ShardCall};
-use crate::raft::{Consistency, ShardPage};
 use crate::service::error::Error;
 use crate::service::shards::{consistency_code, reply_of};
 

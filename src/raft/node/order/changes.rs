@@ -2,14 +2,21 @@
 
 use bytes::Bytes;
 
-use super::Stop;
-use crate::model::{Cause, Database, Position, Principal};
+use crate::model::{Cause, Database, Denial, Position, Principal, Timestamp};
 use crate::raft::apply::FeedReader;
 use crate::raft::node::handle::Node;
+use crate::raft::node::indexes::Ownership;
 use crate::store::Sight;
 
-/// The layout, and the digest of the hash slots of this shard. Keys move between shards without events.
-pub(super) type Ownership = Option<(u64, u64)>;
+/// Why an attempt has no page.
+pub(super) enum Stop {
+    /// The keys have changed without events.
+    Again,
+    /// A key of the page has reached this deadline by the leader's clock, but not yet in the store.
+    Expiring(Timestamp),
+    Denied(Denial),
+    Unavailable,
+}
 
 /// Its visitors get keys, and whether each is present. Once the feed is drained, the last visit of each key is right.
 pub(super) struct Changes<'a> {

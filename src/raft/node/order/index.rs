@@ -1,108 +1,18 @@
-//! [`Indexes`]: the sorted keys of the protected prefixes that clients list.
-//!
-//! The first listing builds an index from a scan. Later ones bring it up to date from the prefix's lane in the feed, so
-//! writes pay nothing for it. It is not replicated, stored or accounted.
+//! Builds the index of a protected prefix from a scan, at its first listing. Later ones bring it up to date from the
+//! prefix's lane in the feed, so writes pay nothing for it.
 
-use std::collections::{BTreeSet, HashMap};
 use std::ops::Bound;
-use std::sync::Arc;
-use std::sync::atomic::AtomicU64;
-use std::sync::atomic::Ordering::Relaxed;
-use std::time::Duration;
 
-use bytes::Bytes;
-use tokio::sync::{Mutex, OwnedMutexGuard, Semaphore, SemaphorePermit};
+use tokio::sync::OwnedMutexGuard;
 use tokio::time::Instant;
 
-use super::Stop;
-use super::changes::{Changes, Ownership, look};
-use crate::model::{Database, OrderedScan, Position, Principal, Window};
+use super::changes::{Changes, Stop, look};
+use crate::model::{OrderedScan, Position, Principal, Window};
 use crate::raft::node::handle::Node;
-
-/// Further scans wait, so that ordered listings cannot take all threads.
-const SCANS_AT_ONCE: usize = 2;
-
-const MAX_INDEXES: usize = 256;
-
-/// An index is freed after this time without a listing. One that did not fit is not tried again for as long.
-const IDLE_TIME: Duration = Duration::from_mins(10);
-
-/// Memory of a key beside its bytes: its place in a half-full node of the tree, and the rounding of its allocation.
-const KEY_OVERHEAD_BYTES: u64 = 40;
-
-type Slots = HashMap<(Database, Bytes), Arc<Mutex<Index>>>;
-
-pub(in crate::raft::node) struct Indexes {
-    slots: parking_lot::Mutex<Slots>,
-    /// The memory of all of them.
-    bytes: Arc<AtomicU64>,
-    scans: Semaphore,
-}
-
-struct Index {
-    database: Database,
-    prefix: Bytes,
-    keys: Keys,
-    /// The state that the keys show. `None` while they are incomplete.
-    reached: Option<(Position, Ownership)>,
-    is_too_large: bool,
-    used_at: Instant,
-}
-
-/// Keys that count towards the memory of all indexes.
-struct Keys {
-    sorted: BTreeSet<Box<[u8]>>,
-    bytes: u64,
-    all_bytes: Arc<AtomicU64>,
-}
+use crate::raft::node::indexes::Index;
 
 /// An index for one listing.
 pub(super) struct HeldIndex(OwnedMutexGuard<Index>);
-
-impl Default for Indexes {
-    fn default() -> Indexes {
-        let (slots, bytes) = Default::default();
-        Indexes { slots, bytes, scans: Semaphore::new(SCANS_AT_ONCE) }
-    }
-}
-
-impl Indexes {
-    pub(in crate::raft::node) fn drop_idle(&self) {
-        let is_idle =
-            |slot: &Mutex<Index>| slot.try_lock().is_ok_and(|one| one.used_at.elapsed() > IDLE_TIME);
-        let idle = Vec::from_iter(self.slots.lock().extract_if(|_, slot| is_idle(slot)));
-        if !idle.is_empty() {
-            // A million keys take too long to free beside the heartbeats.
-            tokio::task::spawn_blocking(|| drop(idle));
-        }
-    }
-
-    /// Waits until another scan may run.
-    pub(super) async fn turn(&self) -> SemaphorePermit<'_> {
-        self.scans.acquire().await.expect("the semaphore is never closed")
-    }
-
-    fn slot(&self, database: Database, prefix: Bytes) -> Option<Arc<Mutex<Index>>> {
-        let mut slots = self.slots.lock();
-        let name = (database, prefix.clone());
-        if slots.len() >= MAX_INDEXES && !slots.contains_key(&name) {
-            return None;
-        }
-        let slot = slots.entry(name).or_insert_with(|| {
-            let keys = Keys { sorted: BTreeSet::new(), bytes: 0, all_bytes: Arc::clone(&self.bytes) };
-            let used_at = Instant::now();
-            Arc::new(Mutex::new(Index {
-                database,
-                prefix,
-                keys,
-                reached: None,
-                is_too_large: false,
-                used_at,
-            }))
-        });
-        Some(Arc::clone(slot))
-    }
-}
 
 impl Node {
     /// The index for a listing, nearly up to date. `None` if the prefix is not protected, has keys that `principal` may
@@ -167,20 +77,6 @@ impl Index {
     fn changes<'a>(&self, node: &'a Node) -> Result<Changes<'a>, Stop> {
         Ok(Changes::resume(node, self.database, self.prefix.clone(), self.reached.ok_or(Stop::Again)?))
     }
-
-    /// Gives this index up unless all of them fit.
-    fn fits(&mut self, max_bytes: u64) -> bool {
-        if self.keys.all_bytes.load(Relaxed) > max_bytes {
-            self.is_too_large = true;
-            self.clear();
-        }
-        !self.is_too_large
-    }
-
-    fn clear(&mut self) {
-        self.reached = None;
-        self.keys = Keys { sorted: BTreeSet::new(), bytes: 0, all_bytes: Arc::clone(&self.keys.all_bytes) };
-    }
 }
 
 impl HeldIndex {
@@ -210,26 +106,5 @@ impl HeldIndex {
             }
         }
         Ok(changes.position())
-    }
-}
-
-impl Keys {
-    fn visitor(&mut self) -> impl FnMut(&[u8], bool) {
-        |key, is_present| {
-            let bytes = key.len() as u64 + KEY_OVERHEAD_BYTES;
-            if is_present && self.sorted.insert(key.into()) {
-                self.bytes += bytes;
-                self.all_bytes.fetch_add(bytes, Relaxed);
-            } else if !is_present && self.sorted.remove(key) {
-                self.bytes -= bytes;
-                self.all_bytes.fetch_sub(bytes, Relaxed);
-            }
-        }
-    }
-}
-
-impl Drop for Keys {
-    fn drop(&mut self) {
-        self.all_bytes.fetch_sub(self.bytes, Relaxed);
     }
 }

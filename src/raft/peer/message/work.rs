@@ -10,9 +10,8 @@ use crate::commands::{Batch, Replies};
 use crate::model::limits::MAX_SCAN_ITEMS;
 use crate::model::{
     Database, Key, Kind, Level, Listing, LogEntry, Mode, OrderedPage, OrderedScan, Principal, Query,
-    Timestamp, Transaction, codec,
+    ShardPage, Timestamp, Transaction, codec,
 };
-use crate::raft::ShardPage;
 use crate::raft::proposal::Reply;
 use crate::store::KeyScan;
 

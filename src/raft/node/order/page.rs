@@ -1,0 +1,77 @@
+//! Fills an ordered page of this shard.
+
+use tokio::time::{Instant, timeout_at};
+
+use super::changes::{Changes, Stop};
+use crate::model::{Denial, OrderedScan, Principal, ShardPage, Timestamp, Window};
+use crate::raft::ReadError;
+use crate::raft::node::handle::{Consistency, Node};
+use crate::raft::node::scan::passed_deadline;
+
+impl Node {
+    /// A page of the keys that `principal` may read.
+    pub(crate) async fn list_in_order(
+        &self,
+        principal: &Principal,
+        scan: &OrderedScan,
+        consistency: Consistency,
+        deadline: Instant,
+    ) -> Result<Result<ShardPage, Denial>, ReadError> {
+        let stamp = self.begin_read(consistency, deadline).await?;
+        loop {
+            let attempt = timeout_at(deadline, self.try_page(principal, scan, consistency, stamp));
+            match attempt.await.map_err(|_| ReadError::Timeout)? {
+                Ok(part) => return Ok(Ok(part)),
+                Err(Stop::Again) => tokio::task::yield_now().await,
+                Err(Stop::Expiring(passed)) => self.wait_for_expiry(passed, deadline).await?,
+                Err(Stop::Denied(denial)) => return Ok(Err(denial)),
+                Err(Stop::Unavailable) => return Err(ReadError::Unavailable),
+            }
+        }
+    }
+
+    /// Whether the pages of this listing cost only what their keys cost. It builds the index if there is none.
+    pub(crate) async fn is_indexed(&self, principal: &Principal, scan: &OrderedScan) -> bool {
+        matches!(self.index(principal, scan).await, Ok(Some(_)))
+    }
+
+    async fn try_page(
+        &self,
+        principal: &Principal,
+        scan: &OrderedScan,
+        consistency: Consistency,
+        stamp: Option<Timestamp>,
+    ) -> Result<ShardPage, Stop> {
+        let replica = &self.group.replica;
+        let mut window = Window::new(scan);
+        let (position, _between) = if let Some(mut index) = self.index(principal, scan).await? {
+            let between = replica.between_entries().await.ok_or(Stop::Unavailable)?;
+            (index.fill(self, scan, &mut window)?, between)
+        } else {
+            let _turn = self.group.indexes.turn().await;
+            // A removed key stays in the window, and is then not found.
+            let mut add = |key: &[u8], is_present: bool| {
+                if is_present {
+                    window.add(key);
+                }
+            };
+            let mut changes = Changes::from_now(self, scan.database, scan.prefix.clone());
+            let mut cursor = Some(0);
+            while let Some(from) = cursor {
+                cursor = changes.scan(principal, from, &mut add)?;
+                tokio::task::yield_now().await;
+            }
+            let between = replica.between_entries().await.ok_or(Stop::Unavailable)?;
+            changes.drain(principal, &mut add)?;
+            (changes.position(), between)
+        };
+        let store = replica.readable().ok_or(Stop::Unavailable)?;
+        let (now, presence_at) = self.listing_times(&store, consistency, stamp);
+        let sight = store.sight(principal, presence_at, scan.database).map_err(Stop::Denied)?;
+        let page = window.into_page(|key| sight.find(key.clone(), scan.values));
+        match passed_deadline(&store, &page.items, now) {
+            Some(passed) => Err(Stop::Expiring(passed)),
+            None => Ok(ShardPage { page, position, now }),
+        }
+    }
+}
