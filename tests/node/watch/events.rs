@@ -66,11 +66,12 @@ fn a_ttl_change_is_a_put() {
         let set = send(&node, "PUT", "/v1/kv/k/ttl", &json!({ "ttl_ms": 600_000 }));
         let mut expected = json!({ "key": "k", "cause": "put", "value": "v", "version": set["version"] });
         expected["expires_at"] = set["expires_at"].clone();
+        expected["ttl_only"] = json!(true);
         assert_eq!(change(&mut events).data, expected);
         let version = &node.send("DELETE", "/v1/kv/k/ttl", &[], b"").json()["version"];
         assert_eq!(
             change(&mut events).data,
-            json!({ "key": "k", "cause": "put", "value": "v", "version": version })
+            json!({ "key": "k", "cause": "put", "value": "v", "version": version, "ttl_only": true })
         );
     }
 }
