@@ -19,9 +19,10 @@ fn blocks(language: &str) -> Vec<&'static str> {
 /// Runs a program after the page's first example, which makes the client `kv`.
 fn python(program: &str, nodes: &[&Node]) -> Running {
     let mut python = Command::new("python3");
-    python.args(["-B", "-u", "-c", &format!("{}{program}", blocks("python")[0])]);
+    let urls = Vec::from_iter(nodes.iter().map(|node| node.url())).join("\", \"");
+    let start = blocks("python")[0].replace("http://127.0.0.1:8090", &urls);
+    python.args(["-B", "-u", "-c", &(start + program)]);
     python.env("PYTHONPATH", concat!(env!("CARGO_MANIFEST_DIR"), "/openapi"));
-    python.env("KVORUM_URL", Vec::from_iter(nodes.iter().map(|node| node.url())).join(","));
     python.env("no_proxy", "*").env_remove("KVORUM_TOKEN");
     Running::start(python)
 }
@@ -43,7 +44,7 @@ fn the_examples_of_the_guide_outlast_their_leader() {
     }
     let places = Cluster::of(3, 3);
     let (_, [first, second, leader]) = three(&places);
-    let rule = Vec::from_iter(blocks("sh")[0].split_whitespace().skip(1));
+    let rule = Vec::from_iter(blocks("sh")[0].split(' ').skip(5).take_while(|word| *word != "--data-dir"));
     assert!(leader.client(&rule).status.success());
     let examples = python(&blocks("python")[1..].concat(), &[&leader, &first, &second]);
     let mut leader = Some(leader);
