@@ -53,6 +53,7 @@ const ELSEWHERE_OF: &[(&str, Code, &str)] = &[
     ("changePassword", Code::Conflict, "likewise"),
     ("deleteSession", Code::Conflict, "likewise"),
     ("deleteToken", Code::Conflict, "likewise"),
+    ("batch", Code::Conflict, "it takes a store at level 9: tests/node/watch/renewals.rs"),
     ("scanKeys", Code::Conflict, "it takes hash slots that move between two pages"),
     ("getAnalysis", Code::Conflict, "likewise"),
     ("prefixDelete", Code::Conflict, "likewise"),
