@@ -33,8 +33,8 @@ pub(super) fn in_parts(length: usize, parts: impl Iterator<Item = Bytes> + Send 
     with_body(Frames(Mutex::new(stream::iter(frames).boxed())))
 }
 
-/// A stream of messages that ends with its first failure, or at the deadline. The messages of one item share a frame, so
-/// the listener counts all of them in the memory budget at once.
+/// A stream of messages that ends after the last one, with its first failure, or at the deadline. The messages of one item
+/// share a frame, so the listener counts all of them in the memory budget at once.
 pub(super) fn streaming<M: Message>(
     messages: impl Stream<Item = Result<Vec<M>, Failure>> + Send + 'static,
     deadline: Option<Instant>,
@@ -43,7 +43,7 @@ pub(super) fn streaming<M: Message>(
         Ok(messages) => Frame::data(encode(&messages)),
         Err(failure) => Frame::trailers(trailers(failure)),
     });
-    until(frames, async move {
+    until(frames.chain(stream::iter([Frame::trailers(success())])), async move {
         match deadline {
             Some(deadline) => sleep_until(deadline).await,
             None => pending().await,
