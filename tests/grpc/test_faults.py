@@ -1,5 +1,6 @@
 """Nodes that stop, and a cluster without a quorum."""
 
+import os
 import signal
 
 import grpc
@@ -39,6 +40,8 @@ def test_writes_without_a_quorum(nodes):
     kv.Put(pb.PutRequest(key=b"before"))
     for node in others:
         nodes.processes[node].send_signal(signal.SIGSTOP)
+        # On a busy machine, the other threads of a process run on for a while after the signal.
+        os.waitpid(nodes.processes[node].pid, os.WUNTRACED)
     with fails("UNKNOWN", "timeout-unknown-outcome", applied="unknown"):
         kv.Put(pb.PutRequest(key=b"unknown"))
     eventually(lambda: kv.Stats(pb.StatsRequest()).role != "leader")

@@ -54,6 +54,7 @@ fn advance(node: &Node, model: &mut BTreeMap<String, u64>, after: &str, until: &
         let response = node.get(&format!("/v1/changes?prefix=cfg/&limit=7&after={after}&until={until}"));
         assert_eq!(response.status, 200, "{response:?}");
         let page = response.json();
+        assert!(after != until || list(&page, "items").is_empty(), "{page}");
         after = text(&page["position"]);
         for change in list(&page, "items") {
             match change["version"].as_u64().filter(|_| change["cause"] == "put") {
