@@ -51,7 +51,7 @@ public class App {
         client.setBearerToken(HttpCookie.parse(login.getHeaders().get("set-cookie").get(0)).get(0).getValue());
         client.setBearerToken(accounts.createToken(new NewToken().label("java").ttlMs(YEAR_MS), null).getToken());
 
-        String start = keys.getChanges(null, null, null, null, null, 0, null).getPosition();
+        String start = keys.getChanges(null, null, null, null, null, null, null, 0, null).getPosition();
         long version = keys.putKey(KEY, file(value), null, YEAR_MS, null, null, "*").getVersion();
         equal(Files.readAllBytes(keys.getKey(KEY, null, null, null, null).toPath()), value);
         equal(keys.getKeyTtl(KEY, null, null, null, null).getTtlMs() > 1L << 32, true);
@@ -74,7 +74,7 @@ public class App {
         List<String> found = new ArrayList<>();
         String cursor = null;
         do {
-            Page page = keys.scanKeys(PREFIX, null, null, 1, cursor, null, null);
+            Page page = keys.scanKeys(PREFIX, null, null, null, null, null, 1, cursor, null, null);
             page.getItems().forEach(item -> found.add(item.getKey()));
             cursor = page.getCursor();
         } while (cursor != null);
@@ -83,11 +83,11 @@ public class App {
         equal(keys.prefixDelete(new PrefixDeletion().prefix(PREFIX), null).getKeys(), 4L);
         equal(problem(() -> keys.getKey(KEY, null, null, null, null)).getGone().getReason(), "deleted");
 
-        Changes first = keys.getChanges(null, KEY, null, start, true, null, 1);
+        Changes first = keys.getChanges(null, KEY, null, start, null, true, null, null, 1);
         equal(first.getItems().get(0).getValueBase64(), value);
-        Changes rest = keys.getChanges(null, KEY, null, first.getPosition(), null, null, null);
+        Changes rest = keys.getChanges(null, KEY, null, first.getPosition(), null, null, null, null, null);
         equal(rest.getItems().stream().map(Event::getCause).toList(), List.of("put", "delete"));
-        equal(keys.watch(null, KEY, null, start, null, 1000L, null).split("\"cause\"").length, 4);
+        equal(keys.watch(null, KEY, null, start, null, null, 1000L, null).split("\"cause\"").length, 4);
         equal(new ClusterApi(client).getCluster().getMembers().size(), 3);
         client.getHttpClient().connectionPool().evictAll();
     }
