@@ -38,6 +38,8 @@ class Lock:
     """The fencing token, which is higher for each later holder."""
     check: Json
     """A step that fails a batch unless the lock is still held."""
+    lost: threading.Event
+    """Set once the renewals have ended. The lock may be lost earlier, so guard writes with `check`."""
 
 
 class Client:
@@ -104,15 +106,18 @@ class Client:
         # A repeated request finds the lock taken if the first one has succeeded. The renewal tells by whom.
         while not (results := self.batch(*take, repeatable=True) or self.batch(*renew, repeatable=True)):
             time.sleep(PAUSE_S)
-        done = threading.Event()
+        done, lost = threading.Event(), threading.Event()
 
         def keep() -> None:
-            while not done.wait(ttl_ms / 3000) and self.batch(*renew, repeatable=True):
-                pass
+            try:
+                while not done.wait(ttl_ms / 3000) and self.batch(*renew, repeatable=True):
+                    pass
+            finally:
+                lost.set()
 
         threading.Thread(target=keep, daemon=True).start()
         try:
-            yield Lock(results[1]["version"], held)
+            yield Lock(results[1]["version"], held, lost)
         finally:
             done.set()
             self.batch(held, {"op": "delete", "key": key}, repeatable=True)

@@ -168,7 +168,8 @@ fn evaluate_calls(
     let has_written = view.mutations()[mutations..].iter().any(|mutation| {
         !matches!(
             mutation,
-            Mutation::Registry(_) | Mutation::Signal(Signal::Origin(_) | Signal::Notify { .. })
+            Mutation::Registry(_)
+                | Mutation::Signal(Signal::Origin(_) | Signal::Author(_) | Signal::Notify { .. })
         )
     });
     replies.script_calls = leader.map(|leader| leader.called.take()).unwrap_or_default();
@@ -296,6 +297,7 @@ impl Evaluation<'_, '_> {
         if has_origin {
             self.view.end_origin();
         }
+        self.view.sign(self.terms.principal);
         self.view.check_log_room()?;
         self.view.check_space(self.terms.free_bytes, drains)?;
         self.view.check_victims(self.terms.victims)?;

@@ -14,6 +14,7 @@
 //! data/standalone.json {format}                              the node starts by itself after a power cut
 //! data/time.json       {format, cluster, at_ms, sum}          lower bound of cluster time (`time_note`)
 //! data/clock.json      {format, cluster, offset_ms, sum}      offset of the wall clocks (`time_note`)
+//! data/memento                                               removals and lanes, from a clean stop to the next start
 //! data/flags.json, data/limit.json and others                see `notes`
 //! data/snapshots/
 //! data/again.json      as join.json, for a node that waits to rejoin its cluster as a new member

@@ -118,11 +118,13 @@ fn describe(error: &Error, add: &mut impl FnMut(&str, String)) {
             add("step", at.to_string());
             describe(error, add);
         }
-        Error::NotFound(Some(Removal { gone, ago_ms })) => {
+        Error::NotFound(Some(removal)) => {
+            let Removal { gone, ago_ms } = &**removal;
             add("gone", gone.reason.name().to_owned());
             add("gone_at", gone.at.to_string());
             add("gone_ago_ms", ago_ms.to_string());
             add("gone_index", gone.index.to_string());
+            gone.by.iter().for_each(|by| add("gone_by", by.to_string()));
         }
         _ => {}
     }

@@ -8,8 +8,8 @@ use super::limits::{MAX_TRANSACTION_BYTES, MAX_TRANSACTION_COMMANDS};
 use super::message::Notifications;
 use super::shard::{Operation, ShardChange};
 use super::{
-    AccountChange, Key, Level, Policy, Principal, RegistryChange, Settings, SettingsChange, Timestamp, Ttl,
-    Version,
+    AccountChange, Database, Key, Level, Policy, Principal, RegistryChange, Settings, SettingsChange,
+    Timestamp, Ttl, Version,
 };
 
 /// The new deadline of a key that a command writes.
@@ -209,11 +209,20 @@ impl From<Operation> for Command {
 pub enum Mode {
     /// Independent: each is judged by itself, and the transaction may be split anywhere.
     Each,
+    /// As `Each`, for one page of a deletion by a prefix of this many bytes. Needs [`Level::ACCESS`].
+    Prefix(u32),
     /// Isolated, without rollback. If the checks hold, all commands run, with nothing else between them. A command that
     /// fails does not undo the others. From feature level 5 on, a value above `max_value_bytes` rejects them all.
     Multi,
     /// All or nothing: every check and command must succeed. Deleting or expiring an absent key is a success.
     All,
+}
+
+impl Mode {
+    /// Whether the commands are judged and applied together.
+    pub(crate) fn is_unit(self) -> bool {
+        matches!(self, Mode::Multi | Mode::All)
+    }
 }
 
 /// A transaction runs only if this condition on a key holds (WATCH, `check`).
@@ -295,6 +304,13 @@ impl Transaction {
     /// The keys of its commands and checks.
     pub(crate) fn keys(&self) -> impl Iterator<Item = &Key> {
         self.commands.iter().filter_map(Command::key).chain(self.checks.iter().map(|check| &check.key))
+    }
+
+    /// The database and the prefix of a deletion by prefix.
+    pub(crate) fn deleted_prefix(&self) -> Option<(Database, &[u8])> {
+        let Mode::Prefix(length) = self.mode else { return None };
+        let key = self.keys().next()?;
+        Some((key.database(), key.as_bytes().get(..length as usize)?))
     }
 
     /// Whether the transaction is within the limits.

@@ -73,6 +73,22 @@ pub(crate) fn prefix(pattern: &[u8]) -> &[u8] {
     pattern.get(..end.unwrap_or(pattern.len())).unwrap_or_default()
 }
 
+/// A printable pattern for the texts that begin with `prefix`. A `?` stands for each byte that cannot be printed.
+pub(crate) fn starting_with(prefix: &[u8]) -> String {
+    let mut pattern = String::new();
+    for chunk in prefix.utf8_chunks() {
+        for character in chunk.valid().chars() {
+            match character {
+                '*' | '?' | '[' | '\\' => pattern.extend(['\\', character]),
+                _ if character.is_control() => pattern.push_str(&"?".repeat(character.len_utf8())),
+                _ => pattern.push(character),
+            }
+        }
+        pattern.push_str(&"?".repeat(chunk.invalid().len()));
+    }
+    pattern + "*"
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

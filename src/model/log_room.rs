@@ -86,7 +86,9 @@ impl WriteKind {
             Mutation::Evict(_) => WriteKind::Delete,
             // These only accompany another mutation.
             Mutation::Registry(RegistryChange::ForgetPops(_))
-            | Mutation::Signal(Signal::Notify { .. } | Signal::Origin(_)) => WriteKind::Empty,
+            | Mutation::Signal(Signal::Notify { .. } | Signal::Origin(_) | Signal::Author(_)) => {
+                WriteKind::Empty
+            }
             _ => WriteKind::Other,
         }
     }

@@ -4,8 +4,6 @@ use std::fmt;
 
 use bytes::Bytes;
 
-use super::Key;
-
 /// The namespace of a subscription. The numbers are part of peer messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum Scope {
@@ -33,19 +31,6 @@ impl fmt::Debug for Message {
         let Message { is_sharded, channel, payload } = self;
         write!(f, "Message(sharded: {is_sharded}, {} bytes, {} bytes)", channel.len(), payload.len())
     }
-}
-
-/// A part of a round that changes no state. Apply passes it to the event feed.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Signal {
-    Publish(Message),
-    /// A keyspace notification, such as `lpush`.
-    Notify {
-        key: Key,
-        event: Bytes,
-    },
-    /// The client that made the following mutations, if it tracks keys with NOLOOP; 0 for any other.
-    Origin(u64),
 }
 
 /// The setting `notify-keyspace-events`, or a class of events. Bit `n` stands for letter `n` of [`LETTERS`].

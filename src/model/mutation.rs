@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use bytes::Bytes;
 
-use super::{Check, Command, Database, Elements, Key, Kind, RegistryChange, Signal, Swap};
+use super::{Check, Command, Database, Elements, Key, Kind, Message, Principal, RegistryChange, Swap};
 
 /// An upper bound for the encoding of a mutation without its keys and contents.
 const MUTATION_BYTES: usize = 32;
@@ -83,6 +83,21 @@ pub(crate) enum Mutation {
     Signal(Signal),
 }
 
+/// A part of a round that changes no state. Apply passes it to the event feed.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Signal {
+    Publish(Message),
+    /// A keyspace notification, such as `lpush`.
+    Notify {
+        key: Key,
+        event: Bytes,
+    },
+    /// The client that made the following mutations, if it tracks keys with NOLOOP; 0 for any other.
+    Origin(u64),
+    /// The principal of the following removals. Needs feature level 10.
+    Author(Principal),
+}
+
 /// New bytes for a part of a string. `Debug` prints their length only: values never reach logs.
 #[derive(Clone, PartialEq, Eq)]
 pub(crate) struct Patch {
@@ -151,6 +166,22 @@ impl Mutation {
         keys.into_iter().flatten()
     }
 
+    /// Whether it may delete a key or clear a database.
+    pub(crate) fn may_remove(&self) -> bool {
+        match self {
+            Mutation::Command(command) => !matches!(command, Command::Set { .. } | Command::Add { .. }),
+            Mutation::Edit { edit, .. } => edit.is_removal(),
+            Mutation::Store { elements, .. } => elements.is_empty(),
+            Mutation::Move { .. } | Mutation::Clear(_) => true,
+            Mutation::Splice { .. }
+            | Mutation::Copy { .. }
+            | Mutation::Evict(_)
+            | Mutation::Swap(_)
+            | Mutation::Registry(_)
+            | Mutation::Signal(_) => false,
+        }
+    }
+
     /// An upper bound for its size in the log.
     pub(crate) fn size(&self) -> usize {
         let content = match self {
@@ -165,7 +196,7 @@ impl Mutation {
             Mutation::Registry(change) => change.size(),
             Mutation::Signal(Signal::Publish(message)) => message.channel.len() + message.payload.len(),
             Mutation::Signal(Signal::Notify { key, event }) => key.as_bytes().len() + event.len(),
-            Mutation::Signal(Signal::Origin(_)) | Mutation::Swap(_) => 0,
+            Mutation::Signal(Signal::Origin(_) | Signal::Author(_)) | Mutation::Swap(_) => 0,
             Mutation::Command(_)
             | Mutation::Copy { .. }
             | Mutation::Move { .. }

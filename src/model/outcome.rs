@@ -102,6 +102,13 @@ pub enum Reason {
 }
 
 impl Reason {
+    pub(crate) const ALL: [Reason; 4] = [Reason::Deleted, Reason::Expired, Reason::Evicted, Reason::Cleared];
+
+    /// The reverse of [`Reason::name`].
+    pub(crate) fn named(name: &str) -> Option<Reason> {
+        Reason::ALL.into_iter().find(|reason| reason.name() == name)
+    }
+
     /// The name in API and metrics.
     pub fn name(self) -> &'static str {
         match self {

@@ -41,7 +41,7 @@ pub enum Error {
     },
     /// There is no such key.
     #[error("key not found")]
-    NotFound(Option<Removal>),
+    NotFound(Option<Box<Removal>>),
     /// The request's condition does not hold.
     #[error("precondition failed")]
     PreconditionFailed {

@@ -135,7 +135,7 @@ pub struct Entry {
 }
 
 /// The removal of a key.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Removal {
     /// Why, and when by the wall clock.
     pub gone: Gone,

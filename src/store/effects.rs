@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 
 use crate::model::{
-    Answer, Class, Database, FailedCheck, Kind, Notifications, Outcome, Reason, Signal, Swap, Timestamp,
-    Version,
+    Answer, Class, Database, FailedCheck, Kind, Notifications, Outcome, Principal, Reason, Signal, Swap,
+    Timestamp, Version,
 };
 use crate::store::Side;
 use crate::store::events::EventBuffer;
@@ -58,16 +58,26 @@ struct Entry {
     key_end: usize,
     version: Version,
     reason: Reason,
-    /// Only that of an evicted key is known.
     class: Class,
+    author: Principal,
     position: u64,
+}
+
+/// The facts of a removal beside those of [`Removal`].
+#[derive(Clone, Copy)]
+pub(crate) struct Circumstances {
+    pub(crate) database: Database,
+    pub(crate) class: Class,
+    /// The principal of a deletion or a flush. It means nothing for other reasons.
+    pub(crate) author: Principal,
 }
 
 /// Memory to be dropped away from the apply thread.
 pub struct Garbage(Held);
 
 enum Held {
-    Keyspace(Box<Keyspace>),
+    /// With the principal that has cleared it.
+    Keyspace(Box<Keyspace>, Principal),
     Value(#[expect(dead_code, reason = "held only to be dropped elsewhere")] Shared),
     Side(#[expect(dead_code, reason = "held only to be dropped elsewhere")] Side),
 }
@@ -76,26 +86,26 @@ impl Garbage {
     /// Whether dropping it takes about as long as handing it to another thread.
     pub(crate) fn is_small(&self) -> bool {
         match &self.0 {
-            Held::Keyspace(keyspace) => is_small(keyspace),
+            Held::Keyspace(keyspace, _) => is_small(keyspace),
             Held::Value(_) | Held::Side(_) => false,
         }
     }
 
-    /// The database of the keys that a clear removed.
-    pub(crate) fn database(&self) -> Option<Database> {
-        if let Held::Keyspace(keyspace) = &self.0 { Some(keyspace.database) } else { None }
+    /// The database of the keys that a clear removed, and its principal.
+    pub(crate) fn clear(&self) -> Option<(Database, Principal)> {
+        if let Held::Keyspace(keyspace, author) = &self.0 { Some((keyspace.database, *author)) } else { None }
     }
 
     /// Shows keys that a FLUSHALL removed: the `most` recent with a deadline, then the `most` recent without one. The
     /// least recent of each come first.
-    pub(crate) fn visit_keys(&self, most: usize, visit: &mut dyn FnMut(&[u8])) {
-        let Held::Keyspace(keyspace) = &self.0 else { return };
+    pub(crate) fn visit_keys(&self, most: usize, visit: &mut dyn FnMut(&[u8], Class)) {
+        let Held::Keyspace(keyspace, _) = &self.0 else { return };
         for has_deadline in [true, false] {
             keyspace
                 .lists
                 .recent(&keyspace.records, has_deadline, most)
                 .iter()
-                .for_each(|record| visit(record.key()));
+                .for_each(|record| visit(record.key(), record.class()));
         }
     }
 }
@@ -125,6 +135,8 @@ pub struct Effects {
     pub changes: Changes,
     /// Drop this on another thread.
     pub garbage: Vec<Garbage>,
+    /// The principal of the running transaction, or of the running part of a round.
+    pub(super) author: Principal,
     wants_outcomes: bool,
     position: u64,
     removals: Vec<Entry>,
@@ -190,14 +202,10 @@ impl Effects {
         })
     }
 
-    /// The database of each of [`Effects::removals_after`].
-    pub(crate) fn databases_after(&self, count: usize) -> impl Iterator<Item = Database> {
-        self.removals.iter().skip(count).map(|entry| entry.database)
-    }
-
-    /// The class of each of [`Effects::removals_after`], if it is an eviction.
-    pub(crate) fn classes_after(&self, count: usize) -> impl Iterator<Item = Class> {
-        self.removals.iter().skip(count).map(|entry| entry.class)
+    /// The circumstances of each of [`Effects::removals_after`].
+    pub(crate) fn circumstances_after(&self, count: usize) -> impl Iterator<Item = Circumstances> {
+        let of = |&Entry { database, class, author, .. }: &Entry| Circumstances { database, class, author };
+        self.removals.iter().skip(count).map(of)
     }
 
     /// The databases that have exchanged their keys with others.
@@ -229,7 +237,7 @@ impl Effects {
     pub(super) fn push_removal(
         &mut self,
         (database, key): (Database, &[u8]),
-        kind: Kind,
+        (kind, class): (Kind, Class),
         version: Version,
         reason: Reason,
     ) {
@@ -249,7 +257,8 @@ impl Effects {
             key_end,
             version,
             reason,
-            class: Class::Normal,
+            class,
+            author: self.author,
             position: self.position,
         });
     }
@@ -262,13 +271,6 @@ impl Effects {
     /// Notes that an eviction rule may protect the key of the latest removal.
     pub(super) fn mark_protected(&mut self) {
         self.events.iter_mut().for_each(EventBuffer::mark_protected);
-    }
-
-    /// Notes that the latest removal has evicted a `last` key.
-    pub(super) fn mark_last_class(&mut self) {
-        if let Some(entry) = self.removals.last_mut() {
-            entry.class = Class::Last;
-        }
     }
 
     /// Adds the notification of an event, if the setting has its class.
@@ -286,7 +288,9 @@ impl Effects {
     }
 
     pub(super) fn push_signal(&mut self, setting: Notifications, signal: &Signal) {
-        if let Some(events) = &mut self.events {
+        if let Signal::Author(author) = signal {
+            self.author = *author;
+        } else if let Some(events) = &mut self.events {
             events.push_signal(setting, signal);
         }
     }
@@ -298,12 +302,12 @@ impl Effects {
 
     /// Keeps the old keyspace of a FLUSHALL: its keys are still to be shown.
     pub(super) fn discard_cleared(&mut self, keyspace: Box<Keyspace>) {
-        self.garbage.push(Garbage(Held::Keyspace(keyspace)));
+        self.garbage.push(Garbage(Held::Keyspace(keyspace, self.author)));
     }
 
     pub(super) fn discard_keyspace(&mut self, keyspace: Box<Keyspace>) {
         if !is_small(&keyspace) {
-            self.garbage.push(Garbage(Held::Keyspace(keyspace)));
+            self.garbage.push(Garbage(Held::Keyspace(keyspace, Principal::Anonymous)));
         }
     }
 

@@ -31,6 +31,7 @@ pub(crate) struct EventBuffer {
 }
 
 /// The events of an applied entry, or [some](Events::select) of them.
+#[derive(Default)]
 pub(crate) struct Events {
     /// The time of the entry. The store leaves it 0.
     pub(crate) at: Timestamp,
@@ -82,6 +83,25 @@ enum Shared {
     Whole(Bytes),
     /// With the length of the string.
     Spliced(Arc<Revision>, usize),
+}
+
+impl Header {
+    /// A header without key, deadline and value.
+    pub(crate) fn new(cause: Cause, database: Database, kind: Kind, version: Version) -> Header {
+        Header {
+            cause,
+            database,
+            kind,
+            version,
+            deadline: None,
+            ends_transaction: false,
+            is_swap: false,
+            is_ttl_only: false,
+            key_start: 0,
+            key_length: 0,
+            value: Value::None,
+        }
+    }
 }
 
 impl EventBuffer {
@@ -150,6 +170,7 @@ impl EventBuffer {
                 self.push_notification(setting, (key.database(), key.as_bytes()), event)
             }
             Signal::Origin(origin) => self.origins.push((self.headers.len(), *origin)),
+            Signal::Author(_) => {}
         }
     }
 
@@ -174,20 +195,7 @@ impl EventBuffer {
     ) -> Header {
         let (key_start, key_length) = (self.arena.len(), key.len() as u16);
         self.arena.extend_from_slice(key);
-        let (deadline, value) = (None, Value::None);
-        Header {
-            cause,
-            database,
-            kind,
-            version,
-            deadline,
-            ends_transaction: false,
-            is_swap: false,
-            is_ttl_only: false,
-            key_start,
-            key_length,
-            value,
-        }
+        Header { key_start, key_length, ..Header::new(cause, database, kind, version) }
     }
 
     /// Marks the events since the last call as one transaction.
@@ -224,6 +232,30 @@ impl EventBuffer {
 }
 
 impl Events {
+    /// Builds a [selection](Events::select) from the ordinal, the header, the key and the value of each event.
+    pub(crate) fn of_parts(
+        at: Timestamp,
+        total: usize,
+        parts: &[(usize, Header, &[u8], Option<&[u8]>)],
+    ) -> Events {
+        let mut arena = Vec::new();
+        let headers = parts.iter().map(|&(_, header, key, value)| {
+            let (key_start, key_length) = (arena.len(), key.len() as u16);
+            arena.extend_from_slice(key);
+            arena.extend_from_slice(value.unwrap_or_default());
+            let value = value.map_or(Value::None, |value| Value::Inline(value.len() as u32));
+            Header { key_start, key_length, value, ..header }
+        });
+        Events {
+            at,
+            headers: headers.collect(),
+            arena: arena.into_boxed_slice().into(),
+            ordinals: parts.iter().map(|(ordinal, ..)| *ordinal).collect(),
+            total,
+            ..Events::default()
+        }
+    }
+
     pub(crate) fn headers(&self) -> &[Header] {
         &self.headers
     }
@@ -280,11 +312,9 @@ impl Events {
             arena: arena.into(),
             shared: shared.into(),
             retained_bytes,
-            messages: Box::default(),
-            origins: Box::default(),
-            maybe_protected: Box::default(),
             ordinals: ordinals.into(),
             total: self.total,
+            ..Events::default()
         }
     }
 

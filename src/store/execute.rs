@@ -39,6 +39,7 @@ impl Store {
         }
         let before = self.databases.totals();
         let principal = &transaction.principal;
+        effects.author = *principal;
         let is_free = self.accounts.allow_all(transaction, self.now);
         let denied = if is_free { None } else { self.denied(transaction, effects) };
         let verdict = denied.unwrap_or_else(|| self.judge(transaction, effects));

@@ -38,6 +38,8 @@ pub(super) enum Feature {
     Ceiling,
     /// Values that exceed a transaction of the log.
     LongValues,
+    /// A round names the principal of its removals.
+    Authors,
 }
 
 impl Feature {
@@ -53,6 +55,7 @@ impl Feature {
             | SparseRecounts => Level::CLASSES,
             Ceiling => Level::CEILING,
             LongValues => Level::LONG_VALUES,
+            Authors => Level::ACCESS,
         }
     }
 }

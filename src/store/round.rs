@@ -70,6 +70,7 @@ impl Store {
         }
         let mut view = View::new(self.basis(), now, space, Some(source));
         view.share_registry(&self.registry);
+        view.names_authors = self.level.has(Feature::Authors);
         view.shard = self.shard().cloned();
         view
     }
@@ -151,6 +152,7 @@ impl Store {
             return false;
         }
         self.begin_entry(at, touches);
+        effects.author = Principal::Anonymous;
         if self.level.has(Feature::OverlappingRounds) {
             Arc::make_mut(&mut self.registry).rounds += 1;
         }
@@ -219,7 +221,10 @@ impl Store {
             }
             Mutation::Clear(database) => _ = self.clear(*database, effects),
             Mutation::Swap(swap) => self.swap(*swap, effects),
-            Mutation::Registry(RegistryChange::SettlePops(receipts)) => self.settle_pops(receipts, effects),
+            Mutation::Registry(RegistryChange::SettlePops(receipts)) => {
+                effects.author = Principal::Anonymous;
+                self.settle_pops(receipts, effects);
+            }
             Mutation::Registry(change) => Arc::make_mut(&mut self.registry).apply(change),
             Mutation::Signal(signal) => effects.push_signal(self.registry.notifications(), signal),
         }

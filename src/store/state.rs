@@ -344,7 +344,7 @@ impl Store {
         }
         effects.push_removal(
             (place.database, record.key()),
-            record.kind(),
+            (record.kind(), record.class()),
             Version(record.version()),
             reason,
         );
@@ -364,7 +364,6 @@ impl Store {
                 self.evictions += 1;
                 if record.class() == Class::Last {
                     Arc::make_mut(&mut self.registry).classes.last_evictions += 1;
-                    effects.mark_last_class();
                 }
                 effects.notify(setting, (Notifications::EVICTED, "evicted"), key);
             }
@@ -387,7 +386,7 @@ impl Store {
         self.forget_pops(key);
         effects.push_removal(
             (key.database(), key.as_bytes()),
-            Kind::String,
+            (Kind::String, Class::Normal),
             Version(version),
             Reason::Expired,
         );
@@ -402,7 +401,12 @@ impl Store {
             Arc::make_mut(&mut self.registry).undone = Arc::new(rest);
         }
         self.revision += 1;
-        effects.push_removal((database, &[]), Kind::String, Version(self.revision), Reason::Cleared);
+        effects.push_removal(
+            (database, &[]),
+            (Kind::String, Class::Normal),
+            Version(self.revision),
+            Reason::Cleared,
+        );
         effects.mark_protected();
         let Some(old) = self.databases.take(database) else { return 0 };
         let keys = old.totals.keys - u64::from(old.tallies.hidden.keys);

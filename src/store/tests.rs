@@ -242,7 +242,7 @@ proptest! {
                 }
                 named.extend(mutation.keys().cloned());
             }
-            for (removal, database) in effects.removals().zip(effects.databases_after(0)) {
+            for (removal, database) in effects.removals().zip(effects.circumstances_after(0).map(|one| one.database)) {
                 if removal.reason == Reason::Evicted {
                     let key = Key::new(removal.key.to_vec()).unwrap().in_database(database);
                     prop_assert!(!named.contains(&key) && shown.remove(&key).is_some());

@@ -22,7 +22,7 @@ impl Store {
     /// The refusal of `transaction`, if its principal may not do a part of it. In mode `each` the store judges each
     /// command when its turn comes.
     pub(super) fn denied(&self, transaction: &Transaction, effects: &mut Effects) -> Option<Verdict> {
-        if transaction.mode == Mode::Each {
+        if !transaction.mode.is_unit() {
             return None;
         }
         effects.failed_check = None;
@@ -38,7 +38,7 @@ impl Store {
     /// Judges `transaction`, and makes the room that it needs.
     pub(super) fn judge(&mut self, transaction: &Transaction, effects: &mut Effects) -> Verdict {
         effects.failed_check = None;
-        if transaction.mode == Mode::Each {
+        if !transaction.mode.is_unit() {
             return Verdict::Single;
         }
         effects.failed_check = self.failed_check(&transaction.checks);

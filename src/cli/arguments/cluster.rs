@@ -14,7 +14,13 @@ use crate::model::{Policy, Setting, SettingType};
 #[derive(Debug, Subcommand)]
 pub(crate) enum Cluster {
     /// Show the cluster's health, leader and members
-    Status(Server),
+    Status {
+        /// Exit with status 1 unless the cluster is healthy, as a script needs before it restarts the next node
+        #[arg(long)]
+        check: bool,
+        #[command(flatten)]
+        server: Server,
+    },
     /// List members
     Members(Server),
     /// Add a node that is waiting to join a cluster

@@ -110,8 +110,14 @@ pub(crate) enum Command {
     Token(Token),
     /// Show a node's audit log of account, membership and settings changes
     Audit(Audit),
-    /// Show node statistics
-    Stats(Server),
+    /// Show the statistics of the cluster and of one node
+    Stats {
+        /// Show only the totals of all nodes; without this, scripts get only the figures of one node
+        #[arg(long)]
+        totals: bool,
+        #[command(flatten)]
+        server: Server,
+    },
     /// Manage the cluster
     #[command(subcommand)]
     Cluster(Cluster),

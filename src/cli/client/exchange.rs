@@ -100,8 +100,12 @@ fn gone(gone: &Value) -> Option<String> {
     let reason = gone["reason"].as_str()?;
     let ago = gone["ago_ms"].as_u64().map(|ago_ms| format!(" {} ago", time::shown(ago_ms)));
     let ago = ago.unwrap_or_default();
+    let by = gone["by"]
+        .as_str()
+        .map(|by| format!(" by {}", by.replace(char::is_control, " ")))
+        .unwrap_or_default();
     if output::is_terminal() {
-        return Some(format!(" (it {}{reason}{ago})", if reason == "expired" { "" } else { "was " }));
+        return Some(format!(" (it {}{reason}{ago}{by})", if reason == "expired" { "" } else { "was " }));
     }
     Some(format!(" (it was {reason}{ago}, by log entry {} at {} ms)", gone["index"], gone["at"]))
 }

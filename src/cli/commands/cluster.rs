@@ -14,7 +14,11 @@ use crate::text::latency;
 /// Runs a `cluster` command.
 pub(crate) fn run(command: &Cluster) -> Result<Exit, Failure> {
     match command {
-        Cluster::Status(server) => status(server),
+        Cluster::Status { check, server } => {
+            let cluster = ask(server, "GET", "", None)?;
+            status(server, &cluster)?;
+            Ok(if *check && !health(&cluster).starts_with("healthy") { Exit::Negative } else { Exit::Done })
+        }
         Cluster::Members(server) => members(server),
         Cluster::Add { address, server } => {
             let done = ask(server, "POST", "/members", Some(&json!({ "address": address })))?;
@@ -66,16 +70,15 @@ fn told(server: &Server, done: &Value, text: &str) -> Result<Exit, Failure> {
     output::line(&if server.json { done.to_string() } else { text.to_owned() })
 }
 
-fn status(server: &Server) -> Result<Exit, Failure> {
-    let cluster = ask(server, "GET", "", None)?;
+fn status(server: &Server, cluster: &Value) -> Result<Exit, Failure> {
     if server.json {
         return output::line(&cluster.to_string());
     }
     let backup_failure = cluster["backup_failure"].as_str();
     // Scripts compare the first line.
     let remark = if backup_failure.is_some() && output::is_terminal() { "; backups are failing" } else { "" };
-    output::title(&(health(&cluster) + remark))?;
-    if let Some(scope) = figures::shard_scope(&cluster) {
+    output::title(&(health(cluster) + remark))?;
+    if let Some(scope) = figures::shard_scope(cluster) {
         output::line(&scope)?;
     }
     let leader =
@@ -105,7 +108,7 @@ fn status(server: &Server) -> Result<Exit, Failure> {
         }
         (None, _) => None,
     };
-    let warnings = figures::member_warnings(&cluster).map(|warning| ("warning", warning));
+    let warnings = figures::member_warnings(cluster).map(|warning| ("warning", warning));
     let rows = rows.into_iter().chain(backups).chain(warnings).map(|(name, value)| (name.to_owned(), value));
     output::table(&rows.collect::<Vec<_>>())?;
     if let Some(outage) = cluster["outage"].as_str() {
@@ -116,7 +119,7 @@ fn status(server: &Server) -> Result<Exit, Failure> {
         output::line("No leader answers: what follows is what the asked node knows by itself.")?;
     }
     output::line("")?;
-    rows_of(&cluster)
+    rows_of(cluster)
 }
 
 /// Whether the cluster serves, and how many voters may fail before it does not.

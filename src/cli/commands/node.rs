@@ -4,11 +4,13 @@ use serde_json::Value;
 
 use crate::cli::arguments::root::{Healthcheck, Server};
 use crate::cli::client::exchange::Call;
-use crate::cli::client::http::call;
+use crate::cli::client::http::{call, document};
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::terminal::{figures, output};
 
-/// Prints the figures of the node.
+const TOTALS: &str = "/v1/stats/totals";
+
+/// Prints the figures of the node. A person first gets those of all nodes, if there are several.
 pub(crate) fn stats(server: &Server) -> Result<Exit, Failure> {
     let request = Call { method: "GET", path: "/v1/stats".to_owned(), ..Call::default() };
     let mut stats = call(server, &request)?.success()?.json()?;
@@ -29,9 +31,33 @@ pub(crate) fn stats(server: &Server) -> Result<Exit, Failure> {
     if let Some(scope) = scope {
         output::line(&scope)?;
     }
-    for (title, rows) in figures::sections(&stats) {
+    // The figures of the node matter most while the cluster cannot report its own.
+    if let Ok(totals) = document(server, "GET", TOTALS, None)
+        && (totals["nodes"] != 1 || totals["missing_nodes"] != 0)
+    {
+        print_sections(figures::TOTALS, &totals)?;
+    }
+    print_sections(figures::NODE, &stats)
+}
+
+/// Prints the figures of all nodes.
+pub(crate) fn totals(server: &Server) -> Result<Exit, Failure> {
+    let totals = document(server, "GET", TOTALS, None)?;
+    if server.json {
+        return output::line(&totals.to_string());
+    }
+    if output::is_terminal() {
+        return print_sections(figures::TOTALS, &totals);
+    }
+    let mut rows = Vec::new();
+    flatten("", &totals, &mut rows);
+    output::table(&rows)
+}
+
+fn print_sections(sections: &[figures::Section], document: &Value) -> Result<Exit, Failure> {
+    for (title, figures) in sections {
         output::title(title)?;
-        output::table(&rows)?;
+        output::table(&figures::rows(figures, document))?;
     }
     Ok(Exit::Done)
 }

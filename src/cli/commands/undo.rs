@@ -1,4 +1,4 @@
-//! `undo`: lists flushes, or shows what would return and then brings it back.
+//! `undo`: lists flushes and deletions by prefix, or shows what would return and then brings it back.
 
 use std::collections::BTreeSet;
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
@@ -18,14 +18,14 @@ use crate::cli::terminal::input;
 use crate::cli::terminal::output::{self, Table};
 use crate::cli::terminal::progress::Progress;
 use crate::import::undo::{Conflict, Fate, Options, Space, Tally, Undo, Verdict};
-use crate::model::{ClockOffset, Database};
-use crate::raft::{Moment, Past, PastError};
+use crate::model::{ClockOffset, Database, glob};
+use crate::raft::{Deletion, Flush, Losses, Moment, Past, PastError};
 use crate::text::{UndoCommand, shell_quoted};
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The list shows the newest ones.
-const MAX_FLUSHES: usize = 50;
+/// Each list shows the newest ones.
+const MAX_ROWS: usize = 50;
 
 pub(crate) fn undo(arguments: &Arguments) -> Result<Exit, Failure> {
     let moment = arguments.at.map(Moment::At).or(arguments.before_index.map(Moment::BeforeIndex));
@@ -43,15 +43,15 @@ pub(crate) fn undo(arguments: &Arguments) -> Result<Exit, Failure> {
             let classes = if may_evict { get("/v1/eviction")?["classes"].take() } else { Value::Null };
             bring_back(arguments, past, moment, live, space(live, &classes["normal"]))?
         }
-        None => list_flushes(&past, &stats["undo"])?,
+        None => list_losses(&past, &stats["undo"])?,
     };
     name_other_shards(arguments, &shards)?;
     Ok(exit)
 }
 
-fn list_flushes(past: &Past, reach: &Value) -> Result<Exit, Failure> {
-    let flushes =
-        past.flushes(reach["oldest_index"].as_u64().map_or(u64::MAX, |index| index + 1)).map_err(explain)?;
+fn list_losses(past: &Past, reach: &Value) -> Result<Exit, Failure> {
+    let Losses { flushes, deletions, .. } =
+        past.losses(reach["oldest_index"].as_u64().map_or(u64::MAX, |index| index + 1)).map_err(explain)?;
     let flushes = match past.applied(&flushes, &past::spare_bytes) {
         Err(error @ PastError::NoMemory) => {
             output::notice(&format!("warning: {error}, so the list may include flushes that were rejected"));
@@ -60,12 +60,36 @@ fn list_flushes(past: &Past, reach: &Value) -> Result<Exit, Failure> {
         applied => applied.map_err(explain)?,
     };
     output::line(&format!("Undo reaches back to {}.", shown(&reach["oldest_at"], Unit::Time)))?;
-    if flushes.is_empty() {
+    if flushes.is_empty() && deletions.is_empty() {
         return output::line(
-            "There was no flush since. For other mistakes, give the time before them with --at.",
+            "There was no flush or deletion by prefix since. For other mistakes, give the time before them with --at.",
         );
     }
-    let rows = flushes[flushes.len().saturating_sub(MAX_FLUSHES)..].iter().map(|flush| {
+    if !flushes.is_empty() {
+        list_flushes(&flushes)?;
+    }
+    if !deletions.is_empty() {
+        output::line("")?;
+        list_deletions(&deletions)?;
+    }
+    Ok(Exit::Done)
+}
+
+fn list_deletions(deletions: &[Deletion]) -> Result<Exit, Failure> {
+    let rows = deletions[deletions.len().saturating_sub(MAX_ROWS)..].iter().map(|deletion| {
+        let Deletion { index, at, database, prefix, keys } = deletion;
+        let pattern = shell_quoted(&glob::starting_with(prefix));
+        [
+            rfc3339(*at),
+            grouped(*keys),
+            format!("--before-index {index} --database {database} --match={pattern}"),
+        ]
+    });
+    Table::new(["PREFIX DELETED AT", "KEYS", "UNDO WITH"]).rows(&rows.collect::<Vec<_>>())
+}
+
+fn list_flushes(flushes: &[Flush]) -> Result<Exit, Failure> {
+    let rows = flushes[flushes.len().saturating_sub(MAX_ROWS)..].iter().map(|flush| {
         let names = Vec::from_iter(flush.databases.iter().map(Database::to_string));
         let only = if let [only] = &names[..] { format!(" --database {only}") } else { String::new() };
         [rfc3339(flush.at), names.join(","), format!("--before-index {}{only}", flush.index)]

@@ -10,8 +10,29 @@ use crate::text::readable_bytes;
 /// The label of a figure, its place in the JSON document, and its unit.
 type Row = (&'static str, &'static str, Unit);
 
-/// Titles of sections, and the figures of each.
-const SECTIONS: [(&str, &[Row]); 4] = [
+/// A title and its figures.
+pub(crate) type Section = (&'static str, &'static [Row]);
+
+/// The figures of all nodes.
+pub(crate) const TOTALS: &[Section] = &[(
+    "All nodes",
+    &[
+        ("responding", "/nodes", Unit::Count),
+        ("not responding", "/missing_nodes", Unit::Count),
+        ("keys", "/keys", Unit::Count),
+        ("memory", "/bytes", Unit::Bytes),
+        ("clients", "/clients", Unit::Count),
+        ("operations", "/ops", Unit::Count),
+        ("errors", "/errors", Unit::Count),
+        ("hits", "/hits", Unit::Count),
+        ("misses", "/misses", Unit::Count),
+        ("evicted", "/evictions", Unit::Count),
+        ("expired", "/expirations", Unit::Count),
+    ],
+)];
+
+/// The figures of one node.
+pub(crate) const NODE: &[Section] = &[
     (
         "Node",
         &[
@@ -93,15 +114,12 @@ pub(crate) enum Unit {
     Time,
 }
 
-/// The sections with their rows.
-pub(crate) fn sections(stats: &Value) -> impl Iterator<Item = (&'static str, Vec<(String, String)>)> {
-    SECTIONS.iter().map(|(title, figures)| {
-        let row = |(name, place, unit): &(&str, &str, Unit)| {
-            let value = stats.pointer(place).unwrap_or(&Value::Null);
-            (format!("  {name}"), shown(value, *unit))
-        };
-        (*title, figures.iter().map(row).collect())
-    })
+/// The label and the value of each figure.
+pub(crate) fn rows(figures: &[Row], document: &Value) -> Vec<(String, String)> {
+    let row = |(name, place, unit): &Row| {
+        (format!("  {name}"), shown(document.pointer(place).unwrap_or(&Value::Null), *unit))
+    };
+    figures.iter().map(row).collect()
 }
 
 /// If there are several shards: names the shard that a document describes, and the shards that are down.

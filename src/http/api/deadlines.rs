@@ -73,7 +73,7 @@ impl Deadlines {
         let key = key.0.in_database(database.0);
         let countdown = match kv.keys.ttl(&caller, Describe { key: key.clone(), consistency }).await {
             Ok(countdown) => countdown,
-            Err(error) => return Err(explain(kv, &caller, &key, error).await.into()),
+            Err(error) => return Err(explain(&key, error).into()),
         };
         if if_match.0.excludes(countdown.version) {
             return Err(Error::PreconditionFailed { version: countdown.version }.into());

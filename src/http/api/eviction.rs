@@ -6,11 +6,10 @@ use poem_openapi::OpenApi;
 
 use super::context::{ApiContext, Group};
 use super::operations::{Failure, GetEviction, PutEvictionRule};
-use crate::boxed::boxed;
 use crate::http::codec::{Coding, Document, Encoded, Refusal, SMALL_BYTES};
 use crate::http::documents::{EvictionBody, EvictionChangeBody};
 use crate::model::{Key, Reason};
-use crate::service::{Error, Kv, Requester, protect};
+use crate::service::{Error, Requester, protect};
 
 /// Operations on eviction rules. Any node of any shard accepts them.
 pub(crate) struct Eviction(pub(super) Arc<ApiContext>);
@@ -63,14 +62,12 @@ impl Eviction {
     }
 }
 
-/// The refusal for a failed read of a key. For an evicted key, it has the class and the command that protects the key.
-pub(super) async fn explain(kv: &Kv, caller: &Requester, key: &Key, error: Error) -> Refusal {
+/// The refusal for a failed read of a key. For an evicted key, it has the command that protects the key.
+pub(super) fn explain(key: &Key, error: Error) -> Refusal {
     match error {
-        Error::NotFound(Some(removal)) if removal.gone.reason == Reason::Evicted => Refusal::Evicted {
-            removal,
-            class: boxed(kv.keys.evicted_class(caller, key)).await,
-            protect: protect(key.database(), key.as_bytes()),
-        },
+        Error::NotFound(Some(removal)) if removal.gone.reason == Reason::Evicted => {
+            Refusal::Evicted { removal, protect: protect(key.database(), key.as_bytes()) }
+        }
         other => other.into(),
     }
 }

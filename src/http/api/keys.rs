@@ -8,7 +8,6 @@ use poem_openapi::{Object, OpenApi};
 use super::context::{ApiContext, Group};
 use super::eviction::explain;
 use super::operations::{DeleteKey, Failure, GetKey, HeadKey, IncrKey, PutKey};
-use crate::boxed::boxed;
 use crate::http::codec::{
     Bodies, Coding, Encoded, EntityTag, Form, IfAbsent, IfMatch, Incoming, Known, OptionalDocument, Param,
     Refusal, SMALL_BYTES, Tagged, ValueBody, precondition,
@@ -32,7 +31,7 @@ pub(crate) async fn read(
     let kv = gate.kv()?;
     match kv.keys.get(caller, Get { key: key.clone(), consistency }).await {
         Ok(entry) => Ok(Found { entry, envelope }),
-        Err(error) => Err(boxed(explain(kv, caller, &key, error)).await),
+        Err(error) => Err(explain(&key, error)),
     }
 }
 

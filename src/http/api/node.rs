@@ -6,10 +6,10 @@ use poem_openapi::payload::Json;
 use poem_openapi::{Object, OpenApi};
 
 use super::context::{ApiContext, Group};
-use super::operations::{Compact, Failure, GetHistory, GetSlow, GetStats, PutLogLevel};
+use super::operations::{Compact, Failure, GetHistory, GetSlow, GetStats, GetTotals, PutLogLevel};
 use crate::http::codec::{Coding, Document, Encoded, Param, SMALL_BYTES};
-use crate::http::documents::{Compaction, HistoryBody, Limit, Since, SlowBody, Stats, Step};
-use crate::service::{Caller, Requester};
+use crate::http::documents::{Compaction, HistoryBody, Limit, Since, SlowBody, Stats, Step, Totals};
+use crate::service::{Caller, Requester, StatsScope};
 
 /// Operations on the node.
 pub(crate) struct Node(pub(super) Arc<ApiContext>);
@@ -53,6 +53,20 @@ impl Node {
             kv.resharding.several_shards(),
             kv.oldest_state(),
         )))
+    }
+
+    /// Get cluster totals
+    ///
+    /// Adds up the stats of all nodes of all shards, as the dashboard does. Waits a second or two for a node that does not
+    /// respond.
+    ///
+    /// ```sh
+    /// curl -s http://127.0.0.1:8080/v1/stats/totals
+    /// ```
+    #[oai(path = "/v1/stats/totals", method = "get", operation_id = "getTotals", tag = "Group::Node")]
+    async fn get_totals(&self, caller: Requester) -> Result<Json<Totals>, Failure<GetTotals>> {
+        let stats = self.0.gate.cluster_stats(&caller.principal, StatsScope::default(), 0, 0).await?;
+        Ok(Json(Totals::from(&stats)))
     }
 
     /// Compact the log

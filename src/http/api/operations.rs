@@ -136,6 +136,8 @@ operations! {
          Overloaded, Unavailable];
     /// Reports figures of the node.
     GetStats, "getStats", false, [InvalidArgument, Unauthenticated, Unavailable];
+    /// Reports figures of all nodes.
+    GetTotals, "getTotals", false, [InvalidArgument, Unauthenticated, Unavailable];
     /// Compacts the log.
     Compact, "compact", true, [InvalidArgument, Unauthenticated, UnsupportedMediaType, Conflict, OutOfDisk, Unavailable];
     /// Reports figures of the node over time.

@@ -5,7 +5,7 @@ use poem::http::{HeaderName, HeaderValue, StatusCode, header};
 use poem_openapi::Object;
 use poem_openapi::types::ToJSON;
 
-use crate::model::{Class, InvalidDatabase};
+use crate::model::InvalidDatabase;
 use crate::service::{Applied, Code, Error, Removal, failure};
 
 /// Media type of every error.
@@ -24,8 +24,8 @@ pub(crate) enum Refusal {
     #[error(transparent)]
     Service(#[from] Error),
     /// The key of a read was evicted.
-    #[error("{}", Error::NotFound(Some(*.removal)))]
-    Evicted { removal: Removal, class: Option<Class>, protect: Option<String> },
+    #[error("{}", Error::NotFound(Some(.removal.clone())))]
+    Evicted { removal: Box<Removal>, protect: Option<String> },
     /// No operation has this path. Released CLIs match the first words of the text (`WRONG_PATH`): keep them.
     #[error("{0}")]
     NoSuchPath(&'static str),
@@ -103,20 +103,23 @@ pub(super) struct GoneBody {
     ago_ms: u64,
     /// Index of the log entry that removed the key. `kvorum backup --before-index` rebuilds the store before it.
     index: u64,
+    /// Set for `deleted` and `cleared`, if known, and only for admins: the user and the token that removed the key.
+    by: Option<String>,
     /// Set for `evicted`, if known: the eviction class that the key had, `normal` or `last`.
     class: Option<String>,
     /// Set for `evicted`: a shell command that protects the key from eviction.
     protect: Option<String>,
 }
 
-impl From<Removal> for GoneBody {
-    fn from(Removal { gone, ago_ms }: Removal) -> GoneBody {
+impl From<&Removal> for GoneBody {
+    fn from(Removal { gone, ago_ms }: &Removal) -> GoneBody {
         GoneBody {
             reason: gone.reason.name().to_owned(),
             at: gone.at.0,
-            ago_ms,
+            ago_ms: *ago_ms,
             index: gone.index,
-            class: None,
+            by: gone.by.as_deref().map(str::to_owned),
+            class: gone.class.map(|class| class.name().to_owned()),
             protect: None,
         }
     }
@@ -206,10 +209,9 @@ impl Refusal {
         let mut problem = problem(code, self.to_string(), write.then_some(applied));
         let gone = match self {
             Refusal::Service(error) => problem.particulars(error),
-            Refusal::Evicted { removal, class, protect } => {
-                let header = problem.particulars(&Error::NotFound(Some(*removal)));
-                let class = class.map(|class| class.name().to_owned());
-                problem.gone = Some(GoneBody { class, protect: protect.clone(), ..GoneBody::from(*removal) });
+            Refusal::Evicted { removal, protect } => {
+                let header = problem.particulars(&Error::NotFound(Some(removal.clone())));
+                problem.gone = Some(GoneBody { protect: protect.clone(), ..GoneBody::from(&**removal) });
                 header
             }
             _ => None,
@@ -265,8 +267,8 @@ impl Problem {
                 return self.particulars(error);
             }
             Error::NotFound(Some(removal)) => {
-                self.gone = Some(GoneBody::from(*removal));
-                let gone = removal.gone;
+                self.gone = Some(GoneBody::from(&**removal));
+                let gone = &removal.gone;
                 return Some(format!("{}; at={}; index={}", gone.reason.name(), gone.at, gone.index));
             }
             _ => {}

@@ -45,5 +45,5 @@ pub(crate) use prefix::{PrefixDeletedBody, PrefixDeletionBody};
 pub(crate) use results::Results;
 pub(crate) use settings::{SettingsBody, SettingsChangeBody, setting_command};
 pub(crate) use shards::{AdmissionBody, NewShard, PlanBody, RebalanceBody, RemovalBody, ShardsBody};
-pub(crate) use stats::{Compaction, Stats};
+pub(crate) use stats::{Compaction, Stats, Totals};
 pub(crate) use users::{AuditTrail, NewUserBody, UserBody, UserChangeBody, UsersBody};

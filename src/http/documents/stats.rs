@@ -272,3 +272,50 @@ impl From<service::Compaction> for Compaction {
         }
     }
 }
+
+/// Stats of all nodes that have responded. Requests count since the start of each node, and keys once in each shard.
+#[derive(Debug, Object)]
+pub(crate) struct Totals {
+    /// Nodes that have responded.
+    nodes: u64,
+    /// Nodes that have not responded. A shard without any response counts as one.
+    missing_nodes: u64,
+    /// Stored keys.
+    keys: u64,
+    /// Accounted bytes of the keys.
+    bytes: u64,
+    /// Open client connections.
+    clients: u64,
+    /// Client operations, including failed ones.
+    ops: u64,
+    /// Commands that a node could not serve, and rejected logins.
+    errors: u64,
+    /// Reads that found the key.
+    hits: u64,
+    /// Reads that did not find the key.
+    misses: u64,
+    /// Keys that were evicted.
+    evictions: u64,
+    /// Keys that have expired.
+    expirations: u64,
+}
+
+impl From<&service::ClusterStats> for Totals {
+    fn from(stats: &service::ClusterStats) -> Totals {
+        let totals = stats.totals();
+        let total = |name: &str| totals.map_or(0, |totals| totals.figure(name) as u64);
+        Totals {
+            nodes: stats.current().count() as u64,
+            missing_nodes: (stats.unresponsive.len() + stats.missing.len()) as u64,
+            keys: total("keys"),
+            bytes: total("bytes"),
+            clients: stats.clients,
+            ops: ["gets", "sets", "deletes", "others"].into_iter().map(total).sum(),
+            errors: stats.errors,
+            hits: total("hits"),
+            misses: total("misses"),
+            evictions: total("evictions"),
+            expirations: total("expirations"),
+        }
+    }
+}

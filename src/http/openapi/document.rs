@@ -187,10 +187,16 @@ fn sample(code: Code) -> Option<Error> {
         Code::ValueTooLarge => {
             Error::ValueTooLarge { limit_bytes: crate::model::limits::DEFAULT_MAX_VALUE_BYTES }
         }
-        Code::NotFound => Error::NotFound(Some(Removal {
-            gone: Gone { reason: Reason::Evicted, index: 4_711, at: Timestamp(1_795_475_336_791) },
+        Code::NotFound => Error::NotFound(Some(Box::new(Removal {
+            gone: Gone {
+                reason: Reason::Evicted,
+                index: 4_711,
+                at: Timestamp(1_795_475_336_791),
+                class: None,
+                by: None,
+            },
             ago_ms: 12_345,
-        })),
+        }))),
         Code::BodyTooLarge => Error::BodyTooLarge { limit_bytes: MAX_BATCH_BYTES },
         Code::NotAnInteger => Error::NotAnInteger("the value is not a 64-bit decimal integer"),
         Code::Compacted => Error::Compacted,

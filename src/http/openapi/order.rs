@@ -7,7 +7,7 @@ use serde_json::Value;
 use crate::http::codec::{OCTETS, TEXT};
 
 /// Names that stand before all others of their object, in this order. The others follow by the alphabet.
-const FIRST: [&str; 45] = [
+const FIRST: [&str; 46] = [
     "openapi",
     "info",
     "servers",
@@ -47,6 +47,7 @@ const FIRST: [&str; 45] = [
     "/v1/stats",
     "/v1/stats/history",
     "/v1/stats/slow",
+    "/v1/stats/totals",
     "put",
     "get",
     "head",

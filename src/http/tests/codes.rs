@@ -115,6 +115,7 @@ impl Asked {
             "upstashPsubscribe" => (Method::POST, "/psubscribe/news", None),
             "getStats" => (Method::GET, "/v1/stats", None),
             "getHistory" => (Method::GET, "/v1/stats/history", None),
+            "getTotals" => (Method::GET, "/v1/stats/totals", None),
             "getSlow" => (Method::GET, "/v1/stats/slow", None),
             "compact" => (Method::POST, "/v1/admin/compact", None),
             "snapshot" => (Method::POST, "/v1/admin/snapshot", None),

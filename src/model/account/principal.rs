@@ -28,6 +28,9 @@ pub enum Principal {
 impl Principal {
     /// No login, where a login is required. No user has this id, so it may never do anything.
     pub(crate) const STRANGER: Principal = Principal::Password { user: UserId(0), epoch: 0 };
+
+    /// The name of [`Principal::Node`] in the audit trail, and as the author of a removal.
+    pub(crate) const NODE_NAME: &str = "the node's own machine";
 }
 
 /// Why a request is denied.

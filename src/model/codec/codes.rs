@@ -52,6 +52,9 @@ pub(super) const OP_SWAP: u8 = 38;
 /// From level 7 on.
 pub(super) const OP_EVICT_KEY: u8 = 39;
 
+/// From level 10 on.
+pub(super) const OP_AUTHOR: u8 = 40;
+
 pub(super) const RECORD_USER: u8 = 1;
 pub(super) const RECORD_CREDENTIAL: u8 = 2;
 

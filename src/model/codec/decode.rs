@@ -197,8 +197,10 @@ impl Reader<'_> {
     }
 
     fn transaction(&mut self) -> Result<Transaction, DecodeError> {
-        self.array_of(4, "a transaction of 4 parts")?;
-        let mode = match self.code("a mode")? {
+        let parts @ (4 | 5) = self.array("a transaction")? else {
+            return Err(self.malformed("a transaction of 4 or 5 parts"));
+        };
+        let mut mode = match self.code("a mode")? {
             MODE_EACH => Mode::Each,
             MODE_MULTI => Mode::Multi,
             MODE_ALL => Mode::All,
@@ -207,6 +209,11 @@ impl Reader<'_> {
         let principal = self.principal()?;
         let checks = self.items("checks", Reader::check)?;
         let commands = self.items("commands", Reader::command)?;
+        if parts == 5 {
+            let length =
+                u32::try_from(self.uint("the length of a prefix")?).ok().filter(|_| mode == Mode::Each);
+            mode = Mode::Prefix(length.ok_or_else(|| self.malformed("a deletion by prefix"))?);
+        }
         Ok(Transaction { mode, principal, checks, commands })
     }
 

@@ -116,9 +116,9 @@ impl Writer {
     }
 
     fn transaction(&mut self, transaction: &Transaction) {
-        self.array(4);
+        self.array(if matches!(transaction.mode, Mode::Prefix(_)) { 5 } else { 4 });
         self.uint(u64::from(match transaction.mode {
-            Mode::Each => MODE_EACH,
+            Mode::Each | Mode::Prefix(_) => MODE_EACH,
             Mode::Multi => MODE_MULTI,
             Mode::All => MODE_ALL,
         }));
@@ -127,6 +127,9 @@ impl Writer {
         self.array(transaction.commands.len());
         for command in &transaction.commands {
             self.command(command);
+        }
+        if let Mode::Prefix(length) = transaction.mode {
+            self.uint(u64::from(length));
         }
     }
 

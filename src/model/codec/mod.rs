@@ -3,7 +3,7 @@
 //! ```text
 //! entry        0x01, [level, at, touches, transactions]
 //! touches      [slot, version, slot, version, ...]                  flat
-//! transaction  [mode, principal, checks, commands]
+//! transaction  [mode, principal, checks, commands]; from level 10 on, a deletion by prefix adds the prefix's length
 //! principal    nil anonymous; from level 3 on also 0 the node, n > 0 credential n, [user, epoch] a password
 //! key          its bytes; from level 4 on also [database, bytes] for the databases from 1 on
 //! check        [key, condition kind, condition value]; from level 10 on also followed by a value

@@ -23,6 +23,7 @@
 //!            [34, key, type, elements]                                 Expire, from level 5 on
 //!            [38, database, database]                            Swap, from level 5 on
 //!            [39, key]                                           Evict, from level 7 on
+//!            [40, principal]                                     Signal: Author, from level 10 on
 //! type       1 list, 2 set, 3 sorted set, 4 hash
 //! elements   binary, as `model::elements` encodes them
 //! ```
@@ -31,9 +32,9 @@ use bytes::Bytes;
 use rmp::Marker;
 
 use super::codes::{
-    FORMAT_ROUND, OP_ADD, OP_CLEAR_DATABASE, OP_COPY, OP_EVICT_KEY, OP_EXPIRE_FIELDS, OP_INSERT, OP_MOVE,
-    OP_NOTIFY, OP_ORIGIN, OP_PUBLISH, OP_PUBLISH_SHARDED, OP_PUT, OP_REGISTRY, OP_REMOVE, OP_REMOVE_EQUAL,
-    OP_REMOVE_RANGES, OP_REPLACE, OP_SET, OP_SPLICE, OP_STORE, OP_SWAP,
+    FORMAT_ROUND, OP_ADD, OP_AUTHOR, OP_CLEAR_DATABASE, OP_COPY, OP_EVICT_KEY, OP_EXPIRE_FIELDS, OP_INSERT,
+    OP_MOVE, OP_NOTIFY, OP_ORIGIN, OP_PUBLISH, OP_PUBLISH_SHARDED, OP_PUT, OP_REGISTRY, OP_REMOVE,
+    OP_REMOVE_EQUAL, OP_REMOVE_RANGES, OP_REPLACE, OP_SET, OP_SPLICE, OP_STORE, OP_SWAP,
 };
 use super::decode::{DecodeError, Reader, decode_untagged, unknown};
 use super::encode::Writer;
@@ -156,6 +157,10 @@ impl Writer {
                 self.operation(OP_ORIGIN, 2);
                 self.uint(*origin);
             }
+            Signal::Author(principal) => {
+                self.operation(OP_AUTHOR, 2);
+                self.principal(*principal);
+            }
         }
     }
 
@@ -261,6 +266,9 @@ impl Reader<'_> {
                 Mutation::Signal(Signal::Notify { key: self.key()?, event: self.binary("an event")? })
             }
             (OP_ORIGIN, 2) => Mutation::Signal(Signal::Origin(self.uint("an origin")?)),
+            (OP_AUTHOR, 2) if self.level >= Level::ACCESS => {
+                Mutation::Signal(Signal::Author(self.principal()?))
+            }
             (OP_SPLICE..=OP_ORIGIN, _) => return Err(self.malformed("the parts of its operation")),
             _ => return Err(unknown("mutation", operation)),
         })

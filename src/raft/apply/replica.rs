@@ -153,7 +153,7 @@ impl Replica {
             foreign: ForeignWrites::default(),
             joined_index: AtomicU64::new(0),
             staging: Staging::default(),
-            removals: Arc::new(Removals::after(last_index)),
+            removals: Arc::new(Removals::new(last_index, u64::MAX, None)),
             blocked: Arc::default(),
             stream_ends: Arc::default(),
             feed,
@@ -391,7 +391,7 @@ impl Replica {
         );
         debug_assert_eq!(self.begun_index(), effects.position(), "an entry is announced before its effects");
         debug_assert!(store.now() >= self.now(), "cluster time never goes back");
-        self.removals.note(effects, noted, store.now());
+        self.removals.note(effects, noted, store);
         if effects.changes.cleared > 0 {
             self.readings.flushes.note(effects.position(), store.now());
         }

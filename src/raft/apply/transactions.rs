@@ -63,7 +63,7 @@ impl<'a> Progress<'a> {
                 });
             }
             self.done += 1;
-            removals.note(effects, &mut self.noted, store.now());
+            removals.note(effects, &mut self.noted, store);
             *commands += transaction.commands.len();
             if let Some(pause) = yield_policy.pause(*commands) {
                 *commands = 0;

@@ -8,6 +8,7 @@
 
 mod last_state;
 mod level;
+mod losses;
 mod lost_quorum;
 mod past;
 mod recovery;
@@ -18,9 +19,10 @@ mod time_note;
 
 pub(crate) use last_state::LastState;
 pub(crate) use level::{last_level, logged_level};
+pub(crate) use losses::{Deletion, Flush, Losses};
 pub use lost_quorum::recover;
 pub use past::replay_log;
-pub(crate) use past::{Moment, Past, PastError, Rebuilt, flushes_in};
+pub(crate) use past::{Moment, Past, PastError, Rebuilt};
 pub(crate) use recovery::{Claimed, Recovered, Recovery, check_files, check_identity, claim, recover_node};
 pub(crate) use restore::{Beginning, Created, find_backup, original_cluster};
 pub use restore::{Restored, restore};

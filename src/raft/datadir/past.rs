@@ -1,31 +1,24 @@
 //! Rebuilds the store as it was at an earlier moment. It only reads the data directory, so a node may be running there.
 
-use std::collections::BTreeSet;
-use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::thread::park_timeout;
 use std::time::Duration;
 
-use bytes::Bytes;
-use openraft::EntryPayload;
-
-use super::replay::{LOG_READ_BYTES, Replay, Staged};
+use super::losses::{Flush, Losses, proposal, too_new};
+use super::replay::{LOG_READ_BYTES, Replay};
 use super::time_note::noted_offset;
 use crate::allocator;
 use crate::clock::Stopwatch;
 use crate::directory::Directory;
 use crate::disk::Disk;
-use crate::model::codec::{self, DecodeError};
-use crate::model::{ClockOffset, Command, Database, Mutation, Timestamp};
+use crate::model::{ClockOffset, Timestamp};
 use crate::raft::OpenError;
-use crate::raft::log::GroupLog;
 use crate::raft::types::GROUP;
-use crate::raft::types::from_record;
 use crate::sizing::resident_store_bytes;
 use crate::snapshot::{Folder, Found};
 use crate::store::Store;
-use crate::wal::{self, Entry, Frozen, Identity};
+use crate::wal::{Frozen, Identity};
 
 /// The memory for one read of the log, and for the keys that it adds.
 const STEP_MEMORY_BYTES: u64 = 4 * LOG_READ_BYTES as u64;
@@ -78,13 +71,6 @@ pub(crate) struct Rebuilt {
     pub(crate) log_end: Option<Timestamp>,
 }
 
-/// An entry of the log that clears databases.
-pub(crate) struct Flush {
-    pub(crate) index: u64,
-    pub(crate) at: Timestamp,
-    pub(crate) databases: BTreeSet<Database>,
-}
-
 impl Rebuilt {
     pub(crate) fn store(&self) -> &Store {
         &self.replay.store
@@ -110,24 +96,27 @@ impl Past {
         Ok(Past { disk, directory, identity, log, folder, clock_offset })
     }
 
-    /// The flushes from the entry `first` on. It does not check that they have taken effect.
-    pub(crate) fn flushes(&self, first: u64) -> Result<Vec<Flush>, PastError> {
+    /// The flushes and the deletions by prefix from the entry `first` on. It does not check that they have taken effect.
+    pub(crate) fn losses(&self, first: u64) -> Result<Losses, PastError> {
         let state = self.log.state(GROUP.0);
         let first = first.max(state.purged.map_or(0, |id| id.index + 1));
         let end = state.last.map_or(0, |id| id.index + 1);
         let read = |range| self.log.read(GROUP.0, range, LOG_READ_BYTES);
-        let mut flushes = find_flushes(read, &self.directory.wal(), first..end)?;
-        flushes.iter_mut().for_each(|flush| flush.at = self.clock_offset.to_wall(flush.at));
-        Ok(flushes)
+        let mut losses = Losses::find(read, &self.directory.wal(), first..end)?;
+        let flushes = losses.flushes.iter_mut().map(|flush| &mut flush.at);
+        for at in flushes.chain(losses.deletions.iter_mut().map(|deletion| &mut deletion.at)) {
+            *at = self.clock_offset.to_wall(*at);
+        }
+        Ok(losses)
     }
 
     /// The flushes after a moment. It does not check that they have taken effect.
     pub(crate) fn flushes_after(&self, moment: Moment) -> Result<Vec<Flush>, PastError> {
         match moment {
-            Moment::BeforeIndex(index) => self.flushes(index),
+            Moment::BeforeIndex(index) => Ok(self.losses(index)?.flushes),
             Moment::At(time) => {
                 let first = self.start(moment)?.map_or(0, |found| found.last_log.index + 1);
-                Ok(self.flushes(first)?.into_iter().filter(|flush| flush.at > time).collect())
+                Ok(self.losses(first)?.flushes.into_iter().filter(|flush| flush.at > time).collect())
             }
         }
     }
@@ -157,7 +146,7 @@ impl Past {
         Ok(applied)
     }
 
-    /// Adds the writes that share the next entry with a flush, or with a delete of `key`, and precede it.
+    /// Adds the writes that share the next entry with a flush, a deletion by prefix or a delete of `key`, and precede it.
     pub(crate) fn advance_to_removal(
         &self,
         rebuilt: &mut Rebuilt,
@@ -278,55 +267,6 @@ pub fn replay_log(
 
 fn reserve(bytes: u64, spare_bytes: &dyn Fn() -> u64) -> Result<(), PastError> {
     if spare_bytes() > bytes { Ok(()) } else { Err(PastError::NoMemory) }
-}
-
-fn too_new(error: DecodeError) -> OpenError {
-    OpenError::LevelTooHigh(error.to_string())
-}
-
-fn find_flush(index: u64, bytes: &Bytes, staged: &mut Staged) -> Result<Option<Flush>, DecodeError> {
-    let Some(bytes) = staged.push(bytes)? else { return Ok(None) };
-    let (entry, round) = codec::decode_any(&bytes)?;
-    let is_plain =
-        entry.transactions.iter().any(|transaction| transaction.commands.contains(&Command::Clear));
-    let cleared = round.iter().flat_map(|round| &round.mutations).filter_map(|mutation| match mutation {
-        Mutation::Clear(database) => Some(*database),
-        Mutation::Command(Command::Clear) => Some(Database::DEFAULT),
-        _ => None,
-    });
-    let databases = BTreeSet::from_iter(cleared.chain(is_plain.then_some(Database::DEFAULT)));
-    Ok((!databases.is_empty()).then_some(Flush { index, at: entry.at, databases }))
-}
-
-/// The flushes in a range of the log of a running node. Blocks.
-pub(crate) fn flushes_in(log: &GroupLog, dir: &Path, range: Range<u64>) -> Result<Vec<Flush>, PastError> {
-    find_flushes(|range| log.read(range, LOG_READ_BYTES / 8), dir, range)
-}
-
-/// `read` returns the first entries of a range of the log in `dir`.
-fn find_flushes(
-    read: impl Fn(Range<u64>) -> Result<Vec<Entry>, wal::Error>,
-    dir: &Path,
-    Range { start: mut next, end }: Range<u64>,
-) -> Result<Vec<Flush>, PastError> {
-    let mut staged = Staged::default();
-    let mut flushes = Vec::new();
-    loop {
-        let records = read(next.min(end)..end).map_err(OpenError::from)?;
-        let Some(last) = records.last() else { return Ok(flushes) };
-        next = last.id.index + 1;
-        for record in records {
-            let index = record.id.index;
-            if let Some(bytes) = proposal(record, dir)? {
-                flushes.extend(find_flush(index, &bytes, &mut staged).map_err(too_new)?);
-            }
-        }
-    }
-}
-
-fn proposal(record: Entry, dir: &Path) -> Result<Option<Bytes>, OpenError> {
-    let entry = from_record(record).map_err(|error| OpenError::io(dir, error))?;
-    Ok(if let EntryPayload::Normal(proposal) = entry.payload { Some(proposal.bytes().clone()) } else { None })
 }
 
 /// Opens the log once its commit position covers the moment, or after [`COMMIT_TIMEOUT`].

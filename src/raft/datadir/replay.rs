@@ -191,7 +191,8 @@ impl Replay {
         Ok((RwLock::new(self.store), globals, meta))
     }
 
-    /// Applies the part of the next entry before its first flush, or its first delete of `key`. Without either, it applies nothing.
+    /// Applies the part of the next entry before its first flush, or its first delete of `key`, or without a key its first
+    /// deletion by prefix. Without any of these, it applies nothing.
     pub(super) fn apply_until_removal(
         &mut self,
         bytes: &Bytes,
@@ -216,6 +217,10 @@ impl Replay {
             entry.transactions.truncate(at + 1);
             let commands = &mut entry.transactions[at].commands;
             commands.truncate(commands.iter().take_while(|command| !removes(command)).count());
+        } else if key.is_none()
+            && let Some(at) = entry.transactions.iter().position(|one| one.deleted_prefix().is_some())
+        {
+            entry.transactions.truncate(at);
         } else {
             return Ok(());
         }
@@ -249,10 +254,10 @@ impl Replay {
             None => store.open_entry(entry.at, &entry.touches, effects),
         }
         entry.transactions.iter().for_each(|transaction| store.transact(transaction, &[], effects));
-        let removals = effects.removals().zip(effects.databases_after(0));
+        let removals = effects.removals().zip(effects.circumstances_after(0));
         *cleared = removals
             .filter(|(removal, _)| removal.reason == Reason::Cleared)
-            .map(|(_, database)| database)
+            .map(|(_, circumstances)| circumstances.database)
             .collect();
         effects.clear();
     }

@@ -12,10 +12,11 @@ use super::peer_setup::PeerSetup;
 use crate::boxed::boxed;
 use crate::directory::FIRST_NODE;
 use crate::member::Member;
-use crate::raft::apply::{Raft, Replica, Retention, Snapshots, StateMachine};
+use crate::raft::apply::{Memento, Raft, Replica, Retention, Snapshots, StateMachine};
 use crate::raft::commit::Committer;
 use crate::raft::datadir::{Recovery, TimeNote, logged_level, noted, noted_offset};
 use crate::raft::log::{GroupLog, HardState, LogStore};
+use crate::raft::options::off_runtime;
 use crate::raft::outbound::{NetworkFactory, Roster};
 use crate::raft::peer::{Guard, LocalIdentity};
 use crate::raft::proposal::Pending;
@@ -77,11 +78,14 @@ impl Core {
             let membership = applied.membership.clone();
             let pending = Arc::new(Pending::default());
             let bounds = (options.max_level, options.state_hash_every);
-            let replica = Arc::new(Replica::new(store, applied, Arc::clone(&pending), log.clone(), bounds));
+            let (directory, last) = (host.directory.clone(), applied.last);
+            let memento = off_runtime(move || Memento::take(&directory, cluster, last.as_ref())).await;
+            let mut replica = Replica::new(store, applied, Arc::clone(&pending), log.clone(), bounds);
             // The replay of the log fills these.
             let sizes = sizing.memory_sizes(&Load { max_bytes: options.seed.max_bytes, ..Load::default() });
             replica.feed.resize(sizes.feed_bytes, sizes.unread_feed_bytes);
-            replica.removals.fit(sizing.removals_bytes(options.seed.max_bytes));
+            Memento::recall(memento, &mut replica, sizing.removals_bytes(options.seed.max_bytes));
+            let replica = Arc::new(replica);
             let flushes = Arc::clone(&replica.readings.flushes);
             let retention = Retention::new(folder, log.clone(), options.undo_window, sizing, flushes);
             let snapshots = Snapshots::new(retention, cluster, current)

@@ -11,7 +11,7 @@ use super::group::Group;
 use super::host::Host;
 use crate::boxed::boxed;
 use crate::model::{Answer, Found, Key, Outcome, Principal, Query, Settings, Timestamp, Touch, Transaction};
-use crate::raft::apply::Gone;
+use crate::raft::apply::{Gone, Memento};
 use crate::raft::cluster::TRANSFER_TIMEOUT;
 use crate::raft::peer::message::{Notes, PeerRequest};
 use crate::raft::proposal::WriteOptions;
@@ -426,7 +426,14 @@ impl Node {
         group.replica.abandon();
         let time_note = Arc::clone(&group.time_note);
         let is_alone = self.peer_addresses().len() == 1;
-        host.close(is_alone, move || time_note.write(Duration::from_millis(1))).await
+        let (directory, cluster) = (host.directory.clone(), host.identity.cluster);
+        let replica = Arc::clone(&group.replica);
+        let snapshot = group.snapshots.current().and_then(|snapshot| snapshot.meta.last_log_id);
+        let leave_notes = move || {
+            time_note.write(Duration::from_millis(1));
+            snapshot.inspect(|snapshot| Memento::write(&directory, cluster, snapshot, &replica));
+        };
+        host.close(is_alone, leave_notes).await
     }
 }
 

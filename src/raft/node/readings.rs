@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering;
 
 use super::group::Group;
 use super::handle::Node;
-use crate::model::{Class, Database, Key, Parameter, Policy, StoreLimits};
+use crate::model::{Database, Parameter, Policy, StoreLimits};
 
 /// Facts about the store of this node, without a barrier.
 #[derive(Clone, Copy)]
@@ -59,11 +59,6 @@ impl Readings<'_> {
 
     pub(crate) fn is_policy_named(self) -> bool {
         self.group.replica.store.read().is_policy_named()
-    }
-
-    /// The class that a key had, if this node remembers its eviction.
-    pub(crate) fn evicted_class(self, key: &Key) -> Option<Class> {
-        self.group.replica.removals.evicted_class(key)
     }
 
     /// Whether the store evicts when its container is full.

@@ -9,7 +9,7 @@ use super::maintenance::SECOND;
 use crate::boxed::spawn_blocking;
 use crate::clock::ticks;
 use crate::raft::AdminError;
-use crate::raft::datadir::flushes_in;
+use crate::raft::datadir::Losses;
 use crate::sizing::DiskSizes;
 
 /// Delay after a failed snapshot before the next attempt.
@@ -98,8 +98,8 @@ impl Group {
         if let Some(range) = self.snapshots.retention().unsearched().filter(|range| !range.is_empty()) {
             let log = self.log.clone();
             let root = self.host.directory.wal();
-            match spawn_blocking(move || flushes_in(&log, &root, range)).await {
-                Ok(Ok(found)) => earlier.extend(found.iter().map(|flush| (flush.index, flush.at))),
+            match spawn_blocking(move || Losses::of_log(&log, &root, range)).await {
+                Ok(Ok(found)) => earlier.extend(found.flushes.iter().map(|flush| (flush.index, flush.at))),
                 Ok(Err(error)) => tracing::warn!(%error, "cannot search the log for a flush"),
                 Err(_) => {}
             }

@@ -177,18 +177,17 @@ pub(super) async fn why(
     let (reason, removal) = match found {
         Ok(_) => ("present", None),
         Err(Error::NotFound(removal)) => {
-            (removal.map_or("unknown", |removal| removal.gone.reason.name()), removal)
+            (removal.as_ref().map_or("unknown", |removal| removal.gone.reason.name()), removal)
         }
         Err(error) => return Err(error.into()),
     };
     let mut numbers = Vec::new();
     let mut texts = Vec::new();
-    if let Some(Removal { gone, ago_ms }) = removal {
-        numbers.extend([("at", gone.at.0), ("ago_ms", ago_ms), ("index", gone.index)]);
+    if let Some(Removal { gone, ago_ms }) = removal.as_deref() {
+        numbers.extend([("at", gone.at.0), ("ago_ms", *ago_ms), ("index", gone.index)]);
+        texts.extend(gone.by.as_ref().map(|by| ("by", by.to_string())));
+        texts.extend(gone.class.map(|class| ("class", class.name().to_owned())));
         if gone.reason == Reason::Evicted {
-            texts.extend(
-                kv.keys.evicted_class(&caller, &key).await.map(|class| ("class", class.name().to_owned())),
-            );
             texts.extend(protect(key.database(), key.as_bytes()).map(|command| ("protect", command)));
         }
     }

@@ -112,7 +112,7 @@ impl AuditTrail {
     /// The name of `principal` in the audit trail. To be read before an action that may end the caller's session.
     fn author(&self, principal: &Principal) -> String {
         match principal {
-            Principal::Node => "the node's own machine".to_owned(),
+            Principal::Node => Principal::NODE_NAME.to_owned(),
             principal => self.access.name_of(principal).unwrap_or_default(),
         }
     }

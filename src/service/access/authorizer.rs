@@ -150,11 +150,7 @@ impl Authorizer {
 
     /// The number and the label of a principal's token. Empty for any other login.
     pub(in crate::service) fn token_of(&self, principal: &Principal) -> String {
-        let Principal::Credential(id) = *principal else { return String::new() };
-        self.node.known_accounts(|accounts, _| {
-            let token = accounts.credential(id).filter(|held| !held.kind.is_session());
-            token.map(|token| format!("token {id} ({})", token.label)).unwrap_or_default()
-        })
+        self.node.known_accounts(|accounts, _| accounts.token_of(principal)).unwrap_or_default()
     }
 
     /// Whether this node knows a user of this name.

@@ -23,8 +23,6 @@ use crate::service::shards::{MALFORMED, consistency_code, consistency_of, import
 
 use tokio::time::Instant;
 
-const REASONS: [Reason; 4] = [Reason::Deleted, Reason::Expired, Reason::Evicted, Reason::Cleared];
-
 /// A key of any type.
 pub(crate) enum Content {
     String(Entry),
@@ -114,27 +112,25 @@ impl Keys {
     }
 
     /// The error for the key of a query that has found nothing at `now`. It says why, if the key's shard remembers.
+    /// Only admins learn who has removed the key.
     pub(crate) async fn absent(&self, context: &Context<'_>, query: &Query, now: Timestamp) -> Error {
         let (Query::Get(key) | Query::Describe(key)) = query else {
             return Error::unexpected("a question that finds nothing");
         };
         let decode = |reply| {
-            let GoneReply { reason, index, at_ms, ago_ms, .. } = reply_of!(reply, Gone)?;
-            let reason = REASONS.into_iter().find(|known| known.name() == reason);
-            Ok(reason.map(|reason| Removal { gone: Gone { reason, index, at: Timestamp(at_ms) }, ago_ms }))
+            let GoneReply { reason, index, at_ms, ago_ms, class, by } = reply_of!(reply, Gone)?;
+            let (at, class, by) = (Timestamp(at_ms), Class::named(&class), by.map(Into::into));
+            Ok(Reason::named(&reason)
+                .map(|reason| Removal { gone: Gone { reason, index, at, class, by }, ago_ms }))
         };
         let (here, call) =
             (|| ready(Ok(self.removal(key, now))), || ShardCall::Gone(KeyMessage::encode(key)));
-        Error::NotFound(self.router.on_owner(context, || vec![key], here, call, decode).await.ok().flatten())
-    }
-
-    /// The class that an evicted key had. Call it only after [`Error::NotFound`] has shown that the caller may read the key.
-    pub(crate) async fn evicted_class(&self, caller: &Requester, key: &Key) -> Option<Class> {
-        let context = &Context::new(caller, self.config.request_timeout);
-        let here = || ready(Ok(self.node.readings().evicted_class(key)));
-        let call = || ShardCall::Gone(KeyMessage::encode(key));
-        let decode = |reply| Ok(Class::named(&reply_of!(reply, Gone)?.class));
-        self.router.on_owner(context, || vec![key], here, call, decode).await.ok().flatten()
+        let mut removal =
+            self.router.on_owner(context, || vec![key], here, call, decode).await.ok().flatten();
+        if let Some(Removal { gone, .. }) = &mut removal {
+            gone.by.take_if(|_| self.access.trusts(context.principal).is_err());
+        }
+        Error::NotFound(removal.map(Box::new))
     }
 
     pub(crate) fn answer_gone(&self, key: &Key) -> GoneReply {
@@ -144,7 +140,8 @@ impl Keys {
                 index: gone.index,
                 at_ms: gone.at.0,
                 ago_ms,
-                class: self.node.readings().evicted_class(key).map_or("", Class::name).to_owned(),
+                class: gone.class.map_or("", Class::name).to_owned(),
+                by: gone.by.as_deref().map(str::to_owned),
             }
         })
     }
@@ -173,7 +170,7 @@ impl Keys {
     }
 
     /// Why a key of this shard is gone, if this node remembers.
-    pub(crate) fn removal(&self, key: &Key, now: Timestamp) -> Option<Removal> {
+    fn removal(&self, key: &Key, now: Timestamp) -> Option<Removal> {
         // The time in the store stands still while nobody writes.
         let offset = self.node.clock_offset();
         let now = now.max(offset.to_wall(self.node.now()));

@@ -6,11 +6,13 @@
 use std::mem;
 
 use bytes::Bytes;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout_at};
 
 use super::strings::Keys;
 use crate::boxed::boxed;
-use crate::model::{Command, Condition, Database, Key, Listing, Mode, OrderedScan, Outcome, Transaction};
+use crate::model::{
+    Command, Condition, Database, Key, Level, Listing, Mode, OrderedScan, Outcome, Transaction,
+};
 use crate::raft::{Consistency, KeyScan};
 use crate::service::context::Requester;
 use crate::service::error::Error;
@@ -112,10 +114,13 @@ impl Keys {
         DeletePrefix { database, prefix, cursor }: DeletePrefix,
     ) -> Result<PrefixDeleted, Error> {
         let until = self.half_time();
+        // With this mode, `undo` finds the deletion in the log.
+        let level = boxed(self.shards.require_level(Level::ACCESS, "a listed deletion", until)).await;
+        let mode = level.map_or(Mode::Each, |()| Mode::Prefix(prefix.len() as u32));
         let mut scan = KeyScan { database, prefix, cursor, limit: REMOVED_AT_ONCE, values: false };
         let (mut keys, mut is_first) = (0, true);
         loop {
-            let next = self.delete_page(caller, &scan, mem::take(&mut is_first), &mut keys).await;
+            let next = self.delete_page(caller, (&scan, mode), mem::take(&mut is_first), &mut keys).await;
             let next = next.map_err(|error| match keys {
                 0 => error,
                 keys => Error::Unconfirmed(format!("{keys} keys were deleted before this error: {error}")),
@@ -131,7 +136,7 @@ impl Keys {
     async fn delete_page(
         &self,
         caller: &Requester,
-        scan: &KeyScan,
+        (scan, mode): (&KeyScan, Mode),
         is_first: bool,
         deleted: &mut u64,
     ) -> Result<Option<u64>, Error> {
@@ -144,8 +149,7 @@ impl Keys {
         if commands.is_empty() {
             return Ok(page.cursor);
         }
-        let transaction =
-            Transaction { mode: Mode::Each, principal: caller.principal, checks: Vec::new(), commands };
+        let transaction = Transaction { mode, principal: caller.principal, checks: Vec::new(), commands };
         let mut result = Ok(page.cursor);
         for outcome in self.perform(caller, "delete", transaction, Vec::new()).await?.outcomes {
             match outcome {
@@ -162,7 +166,8 @@ impl Keys {
         let KeyScan { database, prefix, limit, values, cursor } = scan.clone();
         let scan =
             OrderedScan { database, prefix, delimiter: String::new(), from: Bytes::new(), limit, values };
-        if cursor != 0 || self.node.is_sharded() || !self.node.is_indexed(&caller.principal, &scan).await {
+        let is_indexed = timeout_at(self.half_time(), self.node.is_indexed(&caller.principal, &scan));
+        if cursor != 0 || self.node.is_sharded() || is_indexed.await != Ok(true) {
             return Ok(None);
         }
         let timed = self.begin_scan(caller);

@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering;
 
 use super::directory::Shards;
 use crate::commands::{Crossing, Target};
-use crate::model::{Command, Database, Key, Mode, Placement, Rules, ShardId, Transaction};
+use crate::model::{Command, Database, Key, Placement, Rules, ShardId, Transaction};
 use crate::service::error::Error;
 
 impl Shards {
@@ -59,7 +59,7 @@ impl Shards {
         }
         transaction.validate().map_err(|error| Error::InvalidArgument(error.to_string()))?;
         let target = Target::of_keys(&self.rules(), transaction.keys().map(Key::placed));
-        if transaction.mode != Mode::Each && target == Target::CrossSlot && self.is_split() {
+        if transaction.mode.is_unit() && target == Target::CrossSlot && self.is_split() {
             return Err(Error::CrossSlot);
         }
         Ok(())

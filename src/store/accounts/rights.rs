@@ -155,6 +155,25 @@ impl Accounts {
         })
     }
 
+    /// The number and the label of a principal's token. `None` for any other login.
+    pub(crate) fn token_of(&self, principal: &Principal) -> Option<String> {
+        let Principal::Credential(id) = *principal else { return None };
+        let token = self.credential(id).filter(|held| !held.kind.is_session())?;
+        Some(format!("token {id} ({})", token.label))
+    }
+
+    /// A principal for an admin to read, as in `ada, token 12 (cleanup)`. `None` if it has no account.
+    pub(crate) fn describe(&self, principal: &Principal) -> Option<String> {
+        let user = match *principal {
+            Principal::Anonymous => return None,
+            Principal::Node => return Some(Principal::NODE_NAME.to_owned()),
+            Principal::Credential(id) => self.credential(id)?.user,
+            Principal::Password { user, .. } => user,
+        };
+        let name = &self.user(user)?.name;
+        Some(self.token_of(principal).map_or_else(|| name.to_string(), |token| format!("{name}, {token}")))
+    }
+
     /// Rights of `principal` at `now`.
     pub(crate) fn rights(&self, principal: &Principal, now: Timestamp) -> Rights<'_> {
         const UNKNOWN: Rights<'static> = Rights::None(Denial::Unauthenticated);

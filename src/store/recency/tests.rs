@@ -235,7 +235,7 @@ proptest! {
             if !was_settled {
                 continue;
             }
-            for (removal, database) in effects.removals().zip(effects.databases_after(0)) {
+            for (removal, database) in effects.removals().zip(effects.circumstances_after(0).map(|one| one.database)) {
                 let class = store.registry.eviction_rules().class(database, removal.key, Kind::String, false);
                 prop_assert!(removal.reason != Reason::Evicted || class != Class::Never);
             }

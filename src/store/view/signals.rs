@@ -6,7 +6,9 @@ use bytes::Bytes;
 
 use super::entry::Fault;
 use super::state::View;
-use crate::model::{Access, Key, Message, Mutation, Notifications, RegistryChange, Signal, UndoRecord};
+use crate::model::{
+    Access, Key, Message, Mutation, Notifications, Principal, RegistryChange, Signal, UndoRecord,
+};
 use crate::store::accounts::Rights;
 use crate::store::registry::Registry;
 use crate::store::undone::Undone;
@@ -64,6 +66,18 @@ impl View<'_> {
 
     pub(crate) fn notify(&mut self, key: Key, event: &'static str) {
         self.mutate(Mutation::Signal(Signal::Notify { key, event: Bytes::from_static(event.as_bytes()) }));
+    }
+
+    /// Names the principal of the finished unit before its mutations, if they may remove a key.
+    pub(crate) fn sign(&mut self, author: Principal) {
+        let start = self.mark.mutations;
+        if self.names_authors
+            && author != self.author
+            && self.mutations[start..].iter().any(Mutation::may_remove)
+        {
+            self.mutate(Mutation::Signal(Signal::Author(author)));
+            self.mutations[start..].rotate_right(1);
+        }
     }
 
     /// Names the origin of the mutations up to [`View::end_origin`].

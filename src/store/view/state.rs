@@ -12,7 +12,7 @@ use super::space::Space;
 use crate::model::limits::MAX_READ_BYTES;
 use crate::model::{
     Access, Check, ClockOffset, Database, Denial, HashSlot, Key, KeyScope, Kind, LogRoom, Modes, Mutation,
-    PopId, ShardState, StoreLimits, Timestamp, Touch,
+    PopId, Principal, ShardState, StoreLimits, Timestamp, Touch,
 };
 use crate::store::accounts::Permit;
 use crate::store::collection::Collection;
@@ -117,6 +117,10 @@ pub(crate) struct View<'a> {
     pub(super) registry: Option<Arc<Registry>>,
     pub(super) stored_registry: Option<Arc<Registry>>,
     pub(super) permit: Permit,
+    /// Whether the log can say who has removed a key.
+    pub(in crate::store) names_authors: bool,
+    /// The last author that the mutations name.
+    pub(super) author: Principal,
     pub(in crate::store) shard: Option<Arc<ShardState>>,
     pub(super) reach: Reach,
     /// While the unit is traced: the scope of its keys, and whether they have passed its reach.
@@ -220,6 +224,8 @@ impl<'a> View<'a> {
             registry: None,
             stored_registry: None,
             permit: Permit::None(Denial::Unauthenticated),
+            names_authors: false,
+            author: Principal::Anonymous,
             shard: None,
             reach: Reach::Any,
             trace: None,

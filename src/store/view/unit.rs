@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::entry::Fault;
 use super::state::{Mark, Reach, View};
-use crate::model::{Eviction, Key, LogRoom, Mutation, Victims, WriteKind};
+use crate::model::{Eviction, Key, LogRoom, Mutation, Principal, Victims, WriteKind};
 
 impl View<'_> {
     /// Begins a command of a pipeline, or a transaction.
@@ -76,6 +76,7 @@ impl View<'_> {
         }
         (self.cleared, self.space, self.log_bytes) = (Default::default(), self.stored_space.clone(), 0);
         self.registry.clone_from(&self.stored_registry);
+        self.author = Principal::Anonymous;
         mutations.into_iter().for_each(|mutation| self.mutate(mutation));
         assert_eq!(self.log_bytes, self.mark.log_bytes, "a replay gives the same mutations");
         self.mark.totals = None;

@@ -5,8 +5,8 @@ use bytes::Bytes;
 use super::entry::{Entry, Fault, Stored, Value};
 use super::state::{Opened, View, Written, opened};
 use crate::model::{
-    Access, Class, Command, Condition, Database, Edit, Expiry, Key, Kind, Mutation, Outcome, Timestamp,
-    Version,
+    Access, Class, Command, Condition, Database, Edit, Expiry, Key, Kind, Mutation, Outcome, Signal,
+    Timestamp, Version,
 };
 use crate::store::pops::deleted_key;
 use crate::store::transaction::{Current, Decision, decide, is_use};
@@ -157,6 +157,7 @@ impl View<'_> {
             }
             Mutation::Swap(swap) => self.apply_swap(*swap),
             Mutation::Registry(change) => self.apply_registry(change),
+            Mutation::Signal(Signal::Author(author)) => self.author = *author,
             Mutation::Signal(_) => {}
         }
         self.keep(mutation);

@@ -19,4 +19,7 @@ function refresh() {
 
 [theme, editor, live, terminal, times].forEach((part) => part.start());
 [keys, swap].forEach((part) => part.start(refresh));
+// On a phone, the bar is narrower than its tabs.
+const tab = document.querySelector(".bar nav [aria-current]");
+tab?.parentElement.scrollTo({ left: tab.offsetLeft - tab.parentElement.clientWidth / 2 });
 refresh();

@@ -31,6 +31,8 @@ pub(super) struct Cause {
     pub(super) why: &'static str,
     pub(super) at: Moment,
     pub(super) index: String,
+    /// The user and the token that removed it, for admins.
+    pub(super) by: Option<String>,
     /// The class of an evicted key.
     pub(super) class: Option<Class>,
     /// The command that protects an evicted key.
@@ -78,13 +80,7 @@ impl Detail {
             Err(Error::NotFound(removal)) => {
                 let editor = Editor::of_absent(context, visit, place, key);
                 let name = line(key.as_bytes());
-                let mut cause = removal.map(Cause::of).map(Box::new);
-                if let Some(cause) = &mut cause
-                    && removal.is_some_and(|removal| removal.gone.reason == Reason::Evicted)
-                {
-                    cause.class = context.kv()?.keys.evicted_class(&visit.caller, key).await;
-                    cause.protect = protecting(key.database(), key.as_bytes());
-                }
+                let cause = removal.as_deref().map(|removal| Box::new(Cause::of(key, removal)));
                 // An expired key would expire again at once.
                 let gone = removal.map(|removal| removal.gone).filter(|gone| gone.reason != Reason::Expired);
                 let command = gone.and_then(|gone| restoring(context, key, gone.index));
@@ -125,21 +121,22 @@ pub(super) async fn read(context: &Context, visit: &Visit, key: &Key) -> Result<
 }
 
 impl Cause {
-    fn of(Removal { gone, ago_ms }: Removal) -> Cause {
+    fn of(key: &Key, Removal { gone, ago_ms }: &Removal) -> Cause {
         let (verb, why) = match gone.reason {
             Reason::Deleted => ("was deleted", "A client deleted it."),
             Reason::Expired => ("expired", "Its TTL ran out."),
             Reason::Evicted => ("was evicted", "The store reached its limit and evicted it."),
             Reason::Cleared => ("was cleared", "A client deleted all keys."),
         };
-        let now = crate::model::Timestamp(gone.at.0.saturating_add(ago_ms));
+        let now = crate::model::Timestamp(gone.at.0.saturating_add(*ago_ms));
         Cause {
             verb,
             why,
             at: Moment::new(gone.at, now),
             index: number(gone.index),
-            class: None,
-            protect: None,
+            by: gone.by.as_ref().map(|by| line(by.as_bytes())),
+            class: gone.class,
+            protect: protecting(key.database(), key.as_bytes()).filter(|_| gone.reason == Reason::Evicted),
         }
     }
 }

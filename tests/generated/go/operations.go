@@ -112,6 +112,7 @@ func nodeOperations(ctx context.Context, client *api.APIClient) {
 	must(node.GetStats(ctx).Execute())
 	waitUntil("a point", func() bool { return len(must(node.GetHistory(ctx).Step(1).Execute()).Points) > 0 })
 	must(node.GetSlow(ctx).Execute())
+	must(node.GetTotals(ctx).Execute())
 	must(node.PutLogLevel(ctx).LogLevel(api.LogLevel{Level: "info"}).Execute())
 	must(client.ProbesAPI.GetHealth(ctx).Execute())
 }

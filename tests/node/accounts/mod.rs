@@ -6,6 +6,7 @@
 
 mod acl;
 mod attacks;
+mod authors;
 mod backups;
 mod blocking;
 mod declared;

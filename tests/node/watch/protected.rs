@@ -1,5 +1,8 @@
 //! The positions of a prefix that an eviction rule protects, beside the writes of a cache.
 
+use std::fs;
+use std::os::unix::fs::MetadataExt;
+
 use serde_json::{Value, json};
 
 use super::support::{SMALL_BUFFER, position, put, run, send, set_all};
@@ -128,4 +131,72 @@ fn a_new_rule_covers_older_keys_at_once() {
     overflow(&node, "page:");
     assert_eq!(changes(&node, "cfg:", &protected).map(|found| found.len()), Some(1));
     assert!(changes(&node, "cfg:", &start).is_none_or(|found| found.len() == 1));
+}
+
+/// Goal: a clean restart after a snapshot changes no reason and ends no lane. A damaged or outdated file is ignored.
+#[test]
+fn reasons_and_lanes_outlast_a_clean_restart() {
+    let (directory, mut node) = alone(&[SMALL_BUFFER]);
+    let compact = |node: &Node| assert_eq!(node.send("POST", "/v1/admin/compact", &[], b"").status, 200);
+    let gone = |node: &Node, key: &str| {
+        let gone = node.get(&format!("/v1/kv/{key}")).json()["gone"].take();
+        json!([gone["reason"], gone["index"], gone["at"]])
+    };
+    rule(&node, "never", "cfg:");
+    let start = position(&node);
+    set_all(&node, &["cfg:a", "page", "cfg:b", "cfg:c"]);
+    put(&node, "cfg:long", &[b'x'; 10_000]);
+    for command in [
+        json!(["EXPIRE", "cfg:c", 1_000]),
+        json!(["HSET", "cfg:h", "f", "v"]),
+        json!(["DEL", "cfg:a", "page"]),
+    ] {
+        run(&node, 0, command);
+    }
+    compact(&node);
+    run(&node, 0, json!(["DEL", "cfg:b"]));
+    let past = |node: &Node| {
+        let mut changes = changes(node, "cfg:", &start);
+        changes
+            .iter_mut()
+            .flatten()
+            .for_each(|(change, _)| change["ttl_ms"] = change["ttl_ms"].is_u64().into());
+        (changes, ["cfg:a", "page", "cfg:b"].map(|key| gone(node, key)))
+    };
+    let before = past(&node);
+    assert!(
+        before.0.as_ref().is_some_and(|all| all.len() == 8)
+            && before.1.iter().all(|gone| gone[0] == "deleted")
+    );
+
+    let file = directory.path().join("memento");
+    let restart = |node: Node, edit: &dyn Fn()| {
+        node.terminate();
+        edit();
+        Node::start_with(directory.path(), &[SMALL_BUFFER])
+    };
+    for _ in 0..2 {
+        node = restart(node, &|| assert_eq!(fs::metadata(&file).unwrap().mode() & 0o077, 0));
+        assert_eq!(past(&node), before);
+        assert!(!file.exists());
+    }
+
+    let old = directory.path().join("old");
+    node = restart(node, &|| _ = fs::copy(&file, &old).unwrap());
+    run(&node, 0, json!(["SET", "cfg:a", "again", "PXAT", 1]));
+    set_all(&node, &["page"]);
+    run(&node, 0, json!(["DEL", "page"]));
+    compact(&node);
+    node = restart(node, &|| fs::rename(&old, &file).unwrap());
+    assert_eq!((changes(&node, "cfg:", &start), &gone(&node, "page")[0]), (None, &Value::Null));
+
+    run(&node, 0, json!(["DEL", "cfg:c"]));
+    compact(&node);
+    node = restart(node, &|| {
+        let mut bytes = fs::read(&file).unwrap();
+        *bytes.last_mut().unwrap() ^= 1;
+        fs::write(&file, bytes).unwrap();
+    });
+    assert_eq!(gone(&node, "cfg:c")[0], Value::Null);
+    assert!(node.said().contains("unreadable or corrupt"));
 }

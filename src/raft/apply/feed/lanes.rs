@@ -31,6 +31,13 @@ pub(super) struct Lane {
     bytes: u64,
 }
 
+/// A lane up to some index, for the next start.
+pub(crate) struct SavedLane {
+    pub(crate) scope: KeyScope,
+    pub(crate) floor: u64,
+    pub(crate) entries: Vec<(u64, Arc<Events>)>,
+}
+
 impl Lane {
     /// The first entry from `index` on.
     pub(super) fn seek(&self, index: u64) -> Option<&(u64, Arc<Events>)> {
@@ -57,6 +64,27 @@ impl Lanes {
         self.bytes = self.lanes.values().map(|lane| lane.bytes).sum();
         self.rules = rules.clone();
         self.has_new_rules = true;
+    }
+
+    /// The lanes that reach back to the entry at `index`, without the later entries.
+    pub(super) fn save(&self, index: u64) -> Vec<SavedLane> {
+        let save = |(scope, lane): (&KeyScope, &Lane)| SavedLane {
+            scope: scope.clone(),
+            floor: lane.floor,
+            entries: lane.entries.iter().take_while(|(found, _)| *found <= index).cloned().collect(),
+        };
+        self.lanes.iter().filter(|(_, lane)| lane.floor <= index).map(save).collect()
+    }
+
+    /// Gives the empty lanes their past. It must end where they begin.
+    pub(super) fn recall(&mut self, saved: Vec<SavedLane>, max_bytes: u64) {
+        for SavedLane { scope, floor, entries } in saved {
+            let Some(lane) = self.lanes.get_mut(&scope) else { continue };
+            let bytes = entries.iter().map(|(_, events)| cost(events)).sum();
+            *lane = Lane { entries: entries.into(), floor, bytes };
+            self.bytes += bytes;
+        }
+        self.trim(max_bytes, &mut Vec::new());
     }
 
     /// The lane that has all events from `index` on of the keys with a prefix.
@@ -89,6 +117,10 @@ impl Lanes {
             self.bytes += cost(&copy);
             lane.entries.push_back((index, Arc::new(copy)));
         }
+        self.trim(max_bytes, dropped);
+    }
+
+    fn trim(&mut self, max_bytes: u64, dropped: &mut Vec<Arc<Events>>) {
         while self.bytes > max_bytes
             && let Some(largest) = self.lanes.values_mut().max_by_key(|lane| lane.bytes)
             && let Some((oldest, events)) = largest.entries.pop_front()

@@ -17,7 +17,8 @@
 //!   So writes to other keys cost it nothing, and never push it out of the ring.
 //! * Apply never waits for a reader.
 //!
-//! The feed is in no snapshot. A start fills it from the log that it replays.
+//! The feed is in no snapshot. A start fills it from the log that it replays. The lanes also outlast a clean stop
+//! in the [memento](super::memento).
 
 mod lanes;
 mod parked;
@@ -26,5 +27,6 @@ mod ring;
 #[cfg(test)]
 mod tests;
 
+pub(crate) use lanes::SavedLane;
 pub(crate) use reader::FeedReader;
 pub(crate) use ring::{Compacted, Feed};

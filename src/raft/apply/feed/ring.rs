@@ -6,7 +6,7 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use tokio::time::{Duration, Instant};
 
-use super::lanes::{Lanes, cost};
+use super::lanes::{Lanes, SavedLane, cost};
 use super::parked::Parked;
 use crate::model::{Cause, Database, EvictionRules, Timestamp};
 use crate::sizing::MAX_FEED_BYTES;
@@ -137,6 +137,18 @@ impl Feed {
             let index = ring.end;
             ring.lanes.follow(rules, index);
         }
+    }
+
+    /// See [`Lanes::save`].
+    pub(crate) fn save_lanes(&self, index: u64) -> Vec<SavedLane> {
+        self.0.lock().lanes.save(index)
+    }
+
+    /// See [`Lanes::recall`].
+    pub(crate) fn recall_lanes(&self, saved: Vec<SavedLane>) {
+        let mut ring = self.0.lock();
+        let max_bytes = ring.max_bytes;
+        ring.lanes.recall(saved, max_bytes);
     }
 
     /// The index after the last applied entry.

@@ -156,7 +156,7 @@ impl BatchMessage {
         let terms = Terms {
             principal: transaction.principal,
             protocol: if self.resp3 { Protocol::Three } else { Protocol::Two },
-            is_atomic: transaction.mode != Mode::Each,
+            is_atomic: transaction.mode.is_unit(),
             is_touching: self.is_touching,
             watched: watched.collect::<Option<_>>()?,
             absences: self.absences.into_iter().map(AbsenceMessage::decode).collect(),

@@ -312,6 +312,9 @@ pub(crate) struct GoneReply {
     /// The eviction class of an evicted key. Empty otherwise, and from a version without classes.
     #[prost(string, tag = "5")]
     pub(crate) class: String,
+    /// The author of a deletion or a flush. The node that has asked shows it only to admins.
+    #[prost(string, optional, tag = "6")]
+    pub(crate) by: Option<String>,
 }
 
 /// Asks for the next events of a watch.

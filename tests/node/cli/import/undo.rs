@@ -7,7 +7,7 @@ use crate::cli::workspace::Workspace;
 use crate::harness::cluster::{leader_of, settled};
 use crate::harness::link::Link;
 use crate::harness::replies::words;
-use crate::harness::{Node, eventually, shards};
+use crate::harness::{Node, eventually, program, shards};
 
 /// The command that undoes the newest flush, as the list shows it.
 pub(super) fn last_flush(workspace: &Workspace) -> String {
@@ -55,6 +55,29 @@ fn a_flush_is_listed_and_undone() {
     workspace.run(&format!("{undo} --overwrite --yes"), 0);
     assert!(contents(&mut link) == before);
     assert!(workspace.run("undo --data-dir missing", 74).contains("does not exist"));
+}
+
+/// Goal: a deletion by prefix is listed once, however many pages it has, and its options bring back only its keys.
+#[test]
+fn a_deletion_by_prefix_is_listed_and_undone() {
+    let (mut node, workspace) = node();
+    let mut link = Link::to_node(&mut node);
+    link.calls(&Vec::from_iter((0..2_500).map(|n| format!("SET c*g/{n} v"))));
+    link.calls(&["SET cfg/other v", "SET tmp/1 v"]);
+    for prefix in ["c*g/", "tmp/"] {
+        let body = format!(r#"{{"prefix":"{prefix}"}}"#);
+        let headers = [("Content-Type", "application/json")];
+        assert_eq!(node.send("POST", "/v1/prefix/delete", &headers, body.as_bytes()).status, 200);
+    }
+    link.call("DEL cfg/other");
+    let list = workspace.run("undo", 0);
+    let rows = Vec::from_iter(list.lines().filter(|line| line.contains("--before-index")));
+    assert!(rows.len() == 2 && rows[0].contains("\t2,500\t"), "{list}");
+    let options = shlex::split(rows[0].rsplit('\t').next().unwrap()).unwrap();
+    let directory = node.directory().to_str().unwrap();
+    let undo = program(&["undo", "--yes", "--data-dir", directory]).args(options).output().unwrap();
+    assert!(undo.status.success(), "{undo:?}");
+    assert_eq!((link.number("DBSIZE"), link.call("GET c*g/2499").as_str()), (2_500, "v"));
 }
 
 /// Goal: old elements join the live ones, whichever side is larger, and live values and deadlines win.
