@@ -156,9 +156,9 @@ impl Call<'_> {
         positions.map(|at| self.request.word(at))
     }
 
-    /// The declared keys, each with its database.
+    /// The declared keys, each with its database. No store has the empty key, which scripts declare for one that they skip.
     pub(crate) fn placed_keys(&self) -> impl Iterator<Item = (Database, &[u8])> {
-        self.key_names().map(|key| (self.request.database, key))
+        self.key_names().filter(|key| !key.is_empty()).map(|key| (self.request.database, key))
     }
 
     /// Whether its work is bounded by its own size, whatever its keys hold. A pop is fast only without a count.

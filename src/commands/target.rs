@@ -89,7 +89,7 @@ fn keys<'a>(calls: &'a [Call<'_>], terms: &'a Terms) -> impl Iterator<Item = (Da
 /// Whether each shard can run its part of a unit without the others.
 fn is_divisible(calls: &[Call<'_>], terms: &Terms) -> bool {
     let has_one_slot = |call: &Call<'_>| {
-        let mut slots = call.key_names().map(HashSlot::of);
+        let mut slots = call.placed_keys().map(|(_, key)| HashSlot::of(key));
         let first = slots.next();
         // A write without keys, such as SWAPDB, concerns whole databases.
         let is_wide = call.spec.spread == Spread::Keyspace || call.spec.writes() && first.is_none();

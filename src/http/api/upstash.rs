@@ -12,7 +12,9 @@ use super::operations::{
 };
 use crate::commands::Requests;
 use crate::http::codec::{Encoding, Param};
-use crate::http::upstash::{Channel, Command, Commands, Messages, Replies, Reply, SyncToken, UnusedBody};
+use crate::http::upstash::{
+    Channel, Command, Commands, Messages, Received, Replies, Reply, SyncToken, UnusedBody,
+};
 use crate::model::{Database, Ttl};
 use crate::service::{Consistency, Error, Requester, SessionCommands};
 
@@ -25,6 +27,8 @@ impl Upstash {
     ///
     /// Runs one Redis command in database 0. The body lists its name and its arguments, as strings, numbers or
     /// booleans. Commands that block or change a connection are rejected. An error reply has the status 400.
+    ///
+    /// With a bearer token, the command may also be in the path of a `GET` or a `POST`, as in `/get/greeting`.
     ///
     /// ```sh
     /// curl -s -H "Authorization: Bearer $TOKEN" http://127.0.0.1:8080 -d '["SET", "greeting", "hello"]'
@@ -41,7 +45,7 @@ impl Upstash {
         sync_token: Param<SyncToken>,
         command: Command,
     ) -> Result<Reply, Failure<UpstashCommand>> {
-        let (requests, _room) = command.read(&self.0.bodies).await?;
+        let (requests, _room) = command.read_all(&self.0.bodies).await?;
         Ok(Reply::new(self.run(caller, requests, sync_token.0, false).await?, encoding.0))
     }
 
@@ -66,9 +70,10 @@ impl Upstash {
         sync_token: Param<SyncToken>,
         commands: Commands,
     ) -> Result<Replies, Failure<UpstashPipeline>> {
-        let (requests, _room) = commands.read(&self.0.bodies).await?;
+        let Received { requests, rejected, room: _room } = commands.read(&self.0.bodies).await?;
         let count = requests.ends.len();
-        Ok(Replies::of_pipeline(self.run(caller, requests, sync_token.0, false).await?, count, encoding.0))
+        let replies = self.run(caller, requests, sync_token.0, false).await?;
+        Ok(Replies::with_rejections(replies, count, &rejected, encoding.0))
     }
 
     /// Run a transaction
@@ -92,7 +97,7 @@ impl Upstash {
         sync_token: Param<SyncToken>,
         commands: Commands,
     ) -> Result<Replies, Failure<UpstashTransaction>> {
-        let (requests, _room) = commands.read(&self.0.bodies).await?;
+        let (requests, _room) = commands.read_all(&self.0.bodies).await?;
         Ok(Replies::of_transaction(self.run(caller, requests, sync_token.0, true).await?, encoding.0))
     }
 

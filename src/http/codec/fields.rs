@@ -21,6 +21,9 @@ const MAX_REASON_CHARS: usize = 200;
 /// How much of a base64 field is searched for a wrong character. Valid requests pay for the search too.
 const MAX_SEARCHED_BYTES: usize = 256;
 
+/// From 2^53 on, a number with a fraction may have lost its last digits.
+const EXACT_FLOATS: f64 = (1_u64 << f64::MANTISSA_DIGITS) as f64;
+
 /// The schemas of the types that were parsed so far.
 static SCHEMAS: LazyLock<RwLock<Registry>> = LazyLock::new(RwLock::default);
 
@@ -52,13 +55,17 @@ impl Mismatch {
 }
 
 /// Converts a document to `T`.
-pub(crate) fn parsed<T: ParseFromJSON>(document: Value) -> Result<T, Refusal> {
+pub(crate) fn parsed<T: ParseFromJSON>(mut document: Value) -> Result<T, Refusal> {
     let schema = T::schema_ref();
     if resolve(&SCHEMAS.read(), &schema).is_none() {
         T::register(&mut SCHEMAS.write());
     }
     // The conversion consumes the document, so the search comes first.
-    let mismatch = mismatch(&SCHEMAS.read(), &schema, &document);
+    let search = |document: &Value| mismatch(&SCHEMAS.read(), &schema, document);
+    let mismatch = search(&document).and_then(|_| {
+        drop_zero_fractions(&mut document);
+        search(&document)
+    });
     T::parse_from_json(Some(document)).map_err(|error| {
         Refusal::invalid(mismatch.map_or_else(|| reason(error.message()), Mismatch::message))
     })
@@ -73,6 +80,22 @@ pub(super) fn reject_null(document: &Value) -> Result<(), Refusal> {
 pub(crate) fn field_name(name: &str) -> &str {
     let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"_-".contains(&byte);
     if (1..=MAX_NAME_BYTES).contains(&name.len()) && name.bytes().all(is_plain) { name } else { "?" }
+}
+
+/// Makes integers of fields such as `60000.0`. An element of a list stays, because a word of a command keeps its digits.
+fn drop_zero_fractions(value: &mut Value) {
+    match value {
+        Value::Array(items) => items.iter_mut().for_each(drop_zero_fractions),
+        Value::Object(fields) => {
+            for field in fields.values_mut() {
+                match field.as_f64().filter(|number| number.fract() == 0.0 && number.abs() < EXACT_FLOATS) {
+                    Some(whole) => *field = (whole as i64).into(),
+                    None => drop_zero_fractions(field),
+                }
+            }
+        }
+        _ => {}
+    }
 }
 
 fn null(value: &Value) -> Option<Mismatch> {

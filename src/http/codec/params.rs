@@ -104,7 +104,7 @@ impl Parameter for Option<Database> {
     }
 
     fn parse(request: &Request, name: &str) -> Result<Option<Database>, Refusal> {
-        Ok(query(request, name)?.map(|text| Database::parse(&text)).transpose()?)
+        Ok(query(request, name)?.map(|text| Database::parse(whole(&text))).transpose()?)
     }
 }
 
@@ -158,10 +158,10 @@ impl Parameter for bool {
     }
 
     fn parse(request: &Request, name: &str) -> Result<bool, Refusal> {
-        match query(request, name)?.as_deref() {
-            None | Some("false") => Ok(false),
-            Some("true") => Ok(true),
-            Some(_) => Err(Refusal::invalid(format!("{name} must be true or false"))),
+        match query(request, name)?.map(|text| text.to_ascii_lowercase()).as_deref() {
+            None | Some("false" | "0") => Ok(false),
+            Some("true" | "1") => Ok(true),
+            Some(_) => Err(Refusal::invalid(format!("{name} must be true, false, 1 or 0"))),
         }
     }
 }
@@ -220,8 +220,14 @@ fn text(name: &str, bytes: Vec<u8>) -> Result<String, Refusal> {
     String::from_utf8(bytes).map_err(|_| Refusal::invalid(format!("{name} is not valid UTF-8")))
 }
 
-/// A whole number in decimal digits and nothing else.
+/// A whole number in decimal digits, which may end in `.0`.
 pub(crate) fn number(text: &str) -> Option<u64> {
-    let plain = !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
-    if plain { text.parse().ok() } else { None }
+    let digits = whole(text);
+    digits.bytes().all(|byte| byte.is_ascii_digit()).then(|| digits.parse().ok()).flatten()
+}
+
+/// A number without a fraction of zeros.
+fn whole(text: &str) -> &str {
+    let is_zero = |fraction: &str| !fraction.is_empty() && fraction.bytes().all(|digit| digit == b'0');
+    text.split_once('.').filter(|(_, fraction)| is_zero(fraction)).map_or(text, |(digits, _)| digits)
 }

@@ -56,7 +56,7 @@ pub(super) fn caller(principal: Principal, request: &Request) -> Caller {
 }
 
 /// The bearer token. Beside a session, a token of another issuer belongs to a proxy and is skipped.
-fn bearer(headers: &HeaderMap, has_session: bool) -> Option<&str> {
+pub(super) fn bearer(headers: &HeaderMap, has_session: bool) -> Option<&str> {
     let lines = headers.get_all(header::AUTHORIZATION).into_iter();
     let credentials = lines.filter_map(|line| line.to_str().ok()?.split_once(' '));
     let mut tokens = credentials

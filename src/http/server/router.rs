@@ -28,7 +28,7 @@ use crate::http::codec::{Bodies, Coding, Form, Incoming, JSON, KEYS, Refusal, is
 use crate::http::document;
 use crate::http::documents::Waited;
 use crate::http::openapi::{Page, below, service};
-use crate::http::upstash::escape_channel;
+use crate::http::upstash::normalize;
 use crate::model::{Expiry, Key, Principal};
 use crate::service::{
     Code, Consistency, Error, Gate, Identity, Origin, Precondition, Put, Requester, SessionChange, Traffic,
@@ -155,7 +155,7 @@ impl Router {
             let command = if *request.method() == Method::PUT { SET } else { GET };
             return Asked { is_plain: true, operation: None, command };
         }
-        escape_channel(request);
+        normalize(request);
         let operation = self.routes.operation(request);
         let command = operation.map_or(OTHER, |operation| operation.command);
         Asked { is_plain: false, operation, command }

@@ -5,14 +5,14 @@ use poem::http::{HeaderMap, header};
 use poem::{Endpoint, Request, Response};
 use tokio::time::Instant;
 
-use super::identification::{caller, identify_bearer};
+use super::identification::{bearer, caller, identify_bearer};
 use super::origins::Origins;
 use super::routes::Operation;
 use super::site_policy::SitePolicy;
 use crate::http::codec::{Coding, Refusal};
-use crate::http::upstash::error_response;
+use crate::http::upstash::{PathCommand, error_response};
 use crate::model::Principal;
-use crate::service::{Code, Gate, Traffic};
+use crate::service::{Code, Error, Gate, Traffic};
 
 /// The parts of a listener that serve one of the protocol's operations.
 pub(super) struct UpstashEndpoint<'a> {
@@ -44,6 +44,10 @@ impl UpstashEndpoint<'_> {
 
     async fn serve(&self, request: Result<Request, Refusal>) -> Result<Response, Refusal> {
         let mut request = request?;
+        // A link or an image is enough to send such a request, even to a store without users.
+        if request.extensions().get::<PathCommand>().is_some() && bearer(request.headers(), false).is_none() {
+            return Err(Error::Unauthenticated.into());
+        }
         let principal = self.identify(&request).await?;
         self.operation.check_parameters(&request)?;
         check_media_type(request.headers())?;

@@ -10,6 +10,7 @@ use serde::de::{self, DeserializeSeed, Deserializer, SeqAccess, Visitor};
 use serde_json::Value;
 use serde_json::value::RawValue;
 
+use super::paths::PathCommand;
 use crate::commands::Requests;
 use crate::http::codec::{Bodies, Incoming, JSON, Refusal, SMALL_BYTES, json_elements, json_word};
 use crate::http::documents::MAX_BATCH_BYTES;
@@ -22,26 +23,48 @@ const MAX_COMMANDS: usize = 100_000;
 /// The memory of a word beside its bytes, while it is parsed and runs.
 const WORD_BYTES: usize = 32;
 
-/// A body that has not been read yet: a list of commands, or one command.
-pub(crate) struct CommandBody<const IS_LIST: bool>(Incoming);
+/// A body that has not been read yet: a list of commands, or one command. That command may begin in the path.
+pub(crate) struct CommandBody<const IS_LIST: bool>(Incoming, Option<PathCommand>);
 
 pub(crate) type Command = CommandBody<false>;
 pub(crate) type Commands = CommandBody<true>;
 
+/// The commands of a request.
+pub(crate) struct Received<'a> {
+    /// Those that can run.
+    pub(crate) requests: Requests,
+    /// The others, each with its place among all commands and the reason.
+    pub(crate) rejected: Vec<(usize, &'static str)>,
+    /// The memory of the body.
+    pub(crate) room: Reservation<'a>,
+}
+
 impl<const IS_LIST: bool> CommandBody<IS_LIST> {
-    /// The commands, and the room that they take in `bodies`.
-    pub(crate) async fn read(self, bodies: &Bodies) -> Result<(Requests, Reservation<'_>), Refusal> {
+    /// The commands, and the room that they take in `bodies`. One invalid command fails them all.
+    pub(crate) async fn read_all(self, bodies: &Bodies) -> Result<(Requests, Reservation<'_>), Refusal> {
+        let Received { requests, rejected, room } = self.read(bodies).await?;
+        match rejected.first() {
+            Some((_, reason)) => Err(Refusal::invalid(format!("invalid body: {reason}"))),
+            None => Ok((requests, room)),
+        }
+    }
+
+    pub(crate) async fn read(self, bodies: &Bodies) -> Result<Received<'_>, Refusal> {
         let share = self.0.share.clone();
         let too_large = Error::BodyTooLarge { limit_bytes: MAX_BATCH_BYTES };
         let (body, room) = self.0.read(MAX_BATCH_BYTES, too_large, bodies).await?;
-        let words = json_elements(&body).min(MAX_ARGUMENTS + MAX_COMMANDS);
+        let words = if self.1.is_some() { 0 } else { json_elements(&body).min(MAX_ARGUMENTS + MAX_COMMANDS) };
         bodies.reserve(share.as_deref(), Part::Parsed, body.len() + words * WORD_BYTES, true).await?;
-        let mut parsed = Parsed { bytes: Vec::with_capacity(body.len()), requests: Requests::default() };
+        if let Some(command) = self.1 {
+            return Ok(Received { requests: command.with_body(&body)?, rejected: Vec::new(), room });
+        }
+        let mut parsed = Parsed { bytes: Vec::with_capacity(body.len()), ..Parsed::default() };
         parsed.requests.spans.reserve(words);
         let mut json = serde_json::Deserializer::from_slice(&body);
         let read = List { parsed: &mut parsed, has_commands: IS_LIST }.deserialize(&mut json);
         read.and_then(|()| json.end()).map_err(|error| Refusal::invalid(format!("invalid body: {error}")))?;
-        Ok((Requests { bytes: parsed.bytes.into(), ..parsed.requests }, room))
+        let Parsed { bytes, requests, rejected } = parsed;
+        Ok(Received { requests: Requests { bytes: bytes.into(), ..requests }, rejected, room })
     }
 }
 
@@ -65,7 +88,7 @@ impl<'a, const IS_LIST: bool> ApiExtractor<'a> for CommandBody<IS_LIST> {
         body: &mut RequestBody,
         _: ExtractParamOptions<()>,
     ) -> poem::Result<Self> {
-        Ok(CommandBody(Incoming::new(request, body)?))
+        Ok(CommandBody(Incoming::new(request, body)?, request.extensions().get().cloned()))
     }
 }
 
@@ -94,9 +117,11 @@ impl<'a> ApiExtractor<'a> for UnusedBody {
 }
 
 /// The commands so far. `bytes` has their words.
+#[derive(Default)]
 struct Parsed {
     bytes: Vec<u8>,
     requests: Requests,
+    rejected: Vec<(usize, &'static str)>,
 }
 
 /// Reads a list of commands, or of the words of one command.
@@ -130,23 +155,30 @@ impl<'de> Visitor<'de> for List<'_> {
             while elements.next_element_seed(List { parsed, has_commands: false })?.is_some() {}
             return Ok(());
         }
-        let Parsed { bytes, requests: Requests { spans, ends, .. } } = parsed;
-        let first = spans.len();
+        let Parsed { bytes, requests: Requests { spans, ends, .. }, rejected } = parsed;
+        let (first, mut fault) = (spans.len(), None);
         while let Some(element) = elements.next_element::<&RawValue>()? {
             if spans.len() == MAX_ARGUMENTS {
                 return Err(de::Error::custom(format!("more than {MAX_ARGUMENTS} names and arguments")));
             }
             let start = bytes.len() as u32;
-            bytes.extend_from_slice(json_word(element).map_err(de::Error::custom)?.as_bytes());
+            match json_word(element) {
+                Ok(word) => bytes.extend_from_slice(word.as_bytes()),
+                Err(reason) => fault = fault.or(Some(reason)),
+            }
             spans.push((start, bytes.len() as u32));
         }
-        if spans.len() == first {
-            return Err(de::Error::custom("an empty command"));
-        }
-        if ends.len() == MAX_COMMANDS {
+        let place = ends.len() + rejected.len();
+        if place == MAX_COMMANDS {
             return Err(de::Error::custom(format!("more than {MAX_COMMANDS} commands")));
         }
-        ends.push(spans.len() as u32);
+        match fault.or((spans.len() == first).then_some("an empty command")) {
+            Some(reason) => {
+                spans.truncate(first);
+                rejected.push((place, reason));
+            }
+            None => ends.push(spans.len() as u32),
+        }
         Ok(())
     }
 }

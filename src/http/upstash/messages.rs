@@ -14,7 +14,6 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use futures_util::stream::{self, StreamExt};
-use poem::http::Method;
 use poem::{IntoResponse, Request, Response};
 use poem_openapi::ApiResponse;
 use poem_openapi::registry::{MetaParamIn, MetaResponses, MetaSchema, Registry};
@@ -53,24 +52,6 @@ impl Parameter for Channel {
         let invalid =
             || Refusal::invalid(format!("the {name} must be percent-encoded UTF-8 without a line break"));
         text.map(|text| Channel(text.into_bytes())).ok_or_else(invalid)
-    }
-}
-
-/// Escapes the slashes in the channel of a subscription. Clients append a channel to the path as it is.
-pub(crate) fn escape_channel(request: &mut Request) {
-    let uri = request.uri();
-    for route in ["/subscribe/", "/psubscribe/"] {
-        if let Some(channel) = uri.path().strip_prefix(route)
-            && channel.contains('/')
-            && request.method() == Method::POST
-            && let Ok(escaped) = uri
-                .to_string()
-                .replacen(uri.path(), &format!("{route}{}", channel.replace('/', "%2F")), 1)
-                .parse()
-        {
-            *request.uri_mut() = escaped;
-            return;
-        }
     }
 }
 

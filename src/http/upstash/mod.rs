@@ -4,8 +4,10 @@
 
 mod commands;
 mod messages;
+mod paths;
 mod replies;
 
-pub(super) use commands::{Command, Commands, UnusedBody};
-pub(super) use messages::{Channel, Messages, escape_channel};
+pub(super) use commands::{Command, Commands, Received, UnusedBody};
+pub(super) use messages::{Channel, Messages};
+pub(super) use paths::{PathCommand, normalize};
 pub(super) use replies::{ErrorBody, Replies, Reply, SyncToken, error_response};

@@ -119,8 +119,35 @@ impl Reply {
 }
 
 impl Replies {
-    pub(crate) fn of_pipeline(replies: Bytes, count: usize, encoding: Encoding) -> Replies {
+    fn of_pipeline(replies: Bytes, count: usize, encoding: Encoding) -> Replies {
         ReplyResponse(replies_response(ReplyEncoder::list(Dialect::Upstash(encoding), replies, count)))
+    }
+
+    /// As [`Replies::of_pipeline`], with an error in the place of each rejected command.
+    pub(crate) fn with_rejections(
+        replies: Bytes,
+        count: usize,
+        rejected: &[(usize, &str)],
+        encoding: Encoding,
+    ) -> Replies {
+        if rejected.is_empty() {
+            return Replies::of_pipeline(replies, count, encoding);
+        }
+        let (mut all, mut tokens, mut next) = (Vec::with_capacity(replies.len()), Tokens(&replies), 0);
+        for &(place, reason) in rejected {
+            let before = tokens.0;
+            let mut left = place - next;
+            while left > 0
+                && let Some(token) = tokens.next()
+            {
+                left = left - 1 + if let Token::Array(elements) = token { elements } else { 0 };
+            }
+            all.extend_from_slice(&before[..before.len() - tokens.0.len()]);
+            all.extend_from_slice(format!("-ERR invalid command: {reason}\r\n").as_bytes());
+            next = place + 1;
+        }
+        all.extend_from_slice(tokens.0);
+        Replies::of_pipeline(all.into(), count + rejected.len(), encoding)
     }
 
     /// A transaction that has not run is one error.

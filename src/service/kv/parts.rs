@@ -80,6 +80,7 @@ impl Kv {
                 access: keys.access.clone(),
                 audit: keys.audit.clone(),
                 keys: keys.clone(),
+                file: Default::default(),
             },
             eviction: eviction(&keys),
             resharding: Resharding {

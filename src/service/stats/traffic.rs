@@ -12,7 +12,8 @@ use crate::history::Durations;
 use crate::model::code::Code;
 use crate::service::error::Error;
 use crate::telemetry::metrics::{
-    COMMAND_DURATION, COMMANDS, CONNECTIONS, DURATION_BOUNDS_US, Distribution, Histogram, Sheet, TURNED_AWAY,
+    COMMAND_DURATION, COMMAND_ERRORS, COMMANDS, CONNECTIONS, DURATION_BOUNDS_US, Distribution, Histogram,
+    Sheet, TURNED_AWAY,
 };
 
 /// Microseconds in a second.
@@ -136,8 +137,15 @@ impl Traffic {
     pub(crate) fn write(&self, sheet: &mut Sheet) {
         sheet.count(&CONNECTIONS, &[self.protocol], self.connections.load(Ordering::Relaxed));
         sheet.count(&TURNED_AWAY, &[self.protocol], self.turned_away.load(Ordering::Relaxed));
+        // A series that begins at its first event shows no growth for that event. One for each command would be too many.
+        for code in
+            Code::ALL.into_iter().filter(|code| ![Code::NotFound, Code::PreconditionFailed].contains(code))
+        {
+            let counts =
+                self.commands.iter().map(|command| command.failed[code as usize].load(Ordering::Relaxed));
+            sheet.count(&COMMAND_ERRORS, &[self.protocol, code.name()], counts.sum());
+        }
         for Command { name, done, failed, durations } in &self.commands {
-            // A series that begins at its first event shows no growth for that event.
             sheet.count(&COMMANDS, &[self.protocol, name, OK], done.load(Ordering::Relaxed));
             for (code, count) in Code::ALL.into_iter().zip(failed) {
                 let count = count.load(Ordering::Relaxed);
@@ -179,16 +187,19 @@ mod tests {
     fn commands_and_connections_are_counted() {
         let traffic = Arc::new(Traffic::new("http", &["get", "set"]));
         let connected = traffic.connect();
-        traffic.count(0, None, Duration::from_millis(1));
-        for code in Code::ALL {
-            traffic.count(1, Some(code), Duration::ZERO);
-        }
         let text = |traffic: &Traffic| {
             let mut sheet = Sheet::new();
             traffic.write(&mut sheet);
             String::from_utf8(sheet.text()).expect("text")
         };
+        let errors = "kvorum_command_errors_total{protocol=\"http\",outcome=\"out-of-memory\"}";
+        assert!(text(&traffic).contains(&format!("{errors} 0")));
+        traffic.count(0, None, Duration::from_millis(1));
+        for code in Code::ALL {
+            traffic.count(1, Some(code), Duration::ZERO);
+        }
         let first = text(&traffic);
+        assert!(first.contains(&format!("{errors} 1")));
         let outcomes = Code::ALL.into_iter().map(Code::name).map(|code| ("set", code, 1));
         for (command, outcome, count) in outcomes.chain([("get", OK, 1), ("set", OK, 0)]) {
             let line = format!(

@@ -60,6 +60,8 @@ macro_rules! metrics {
 metrics! {
     COMMANDS: Counter "kvorum_commands_total" ["protocol" "command" "outcome"] Node
         "Commands received from clients. The outcome is ok or the error code.";
+    COMMAND_ERRORS: Counter "kvorum_command_errors_total" ["protocol" "outcome"] Node
+        "Commands that failed, by error code. Every series exists from the start, so a rate shows the first error.";
     COMMAND_DURATION: Histogram "kvorum_command_duration_seconds" ["protocol" "command"] Node
         "Time from the arrival of a command to its response.";
     FORWARDED: Counter "kvorum_forwarded_total" [] Node

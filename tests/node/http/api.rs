@@ -429,3 +429,30 @@ fn a_full_store_refuses() {
         assert!(node.owner_stats()["store"]["bytes"].as_u64() <= Some(10_000));
     }
 }
+
+/// Goal: booleans and whole numbers may be written as PHP and Python write them, and no fraction is dropped.
+#[test]
+fn usual_spellings_of_parameters_work() {
+    let (_directory, node) = alone(&[]);
+    let has_ttl = || node.get("/v1/kv/k/ttl?database=1.0").json()["ttl_ms"].is_u64();
+    for (keep_ttl, is_kept) in [("1", true), ("True", true), ("0", false), ("False", false)] {
+        node.put("/v1/kv/k?database=1&ttl_ms=60000.0", b"v");
+        assert!(has_ttl());
+        node.put(&format!("/v1/kv/k?database=1&keep_ttl={keep_ttl}"), b"v");
+        assert_eq!(has_ttl(), is_kept, "{keep_ttl}");
+    }
+    assert_eq!(node.get("/v1/kv?limit=10.00&values=1&database=1").json()["items"][0]["value"], "v");
+    let incr = |by: &str| {
+        node.send(
+            "POST",
+            "/v1/batch",
+            &[],
+            format!(r#"{{"steps":[{{"op":"incr","key":"n","by":{by}}}]}}"#).as_bytes(),
+        )
+    };
+    assert_eq!(["-2.0", "1.5", "9007199254740993.0"].map(|by| incr(by).status), [200, 400, 400]);
+    assert_eq!(node.get("/v1/kv/n").body, b"-2");
+    for ttl_ms in ["1.5", "1.", ".0"] {
+        node.put(&format!("/v1/kv/k?ttl_ms={ttl_ms}"), b"v").problem(400, "invalid-argument");
+    }
+}

@@ -6,6 +6,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 
+use crate::accounts::holder::first_admin;
 use crate::harness::events::Events;
 use crate::harness::http::{Connection, Response};
 use crate::harness::layout::{alone, layouts};
@@ -148,9 +149,6 @@ fn no_value_is_changed() {
 fn limits_are_errors() {
     let (_directory, node) = alone(&[]);
     let bodies = [
-        (r#"[["SET","k",1],["SET","k",null]]"#.to_owned(), 400, "not a string"),
-        (r#"[["SET","k",1],["SET","k","\ud800"]]"#.to_owned(), 400, "surrogate"),
-        (r#"[["SET","k",1],[]]"#.to_owned(), 400, "empty command"),
         (r#"[["SET","k",1]] x"#.to_owned(), 400, "trailing"),
         (r#"["SET","k",1]"#.to_owned(), 400, "expected a command"),
         (Value::from(vec![json!(["SET", "k", 1]); 100_001]).to_string(), 400, "100000 commands"),
@@ -172,6 +170,73 @@ fn limits_are_errors() {
         errors[36..].iter().all(|error| error.contains("268435456") && error.contains("unknown")),
         "{errors:?}"
     );
+}
+
+/// Goal: an invalid command fails alone in a pipeline, in its place, and fails the whole of a transaction.
+#[test]
+fn an_invalid_command_fails_alone() {
+    let (_directory, node) = alone(&[]);
+    for (invalid, part) in
+        [(r#"["SET","k",null]"#, "not a string"), (r#"["SET","k","\ud83d"]"#, "surrogate"), ("[]", "empty")]
+    {
+        let body =
+            format!(r#"[{invalid},["MSET","a",1,"b",2],["MGET","a","b"],{invalid},["DEL","a"],{invalid}]"#);
+        assert_error(&node.send("POST", "/multi-exec", &[], body.as_bytes()), 400, part);
+        assert_eq!(node.get("/v1/kv/b").status, 404);
+        let replies = node.send("POST", "//pipeline", &[], body.as_bytes()).json();
+        let error = &replies[0];
+        assert!(error["error"].as_str().is_some_and(|error| error.contains(part)), "{replies}");
+        assert_eq!(
+            replies,
+            json!([error, { "result": "OK" }, { "result": ["1", "2"] }, error, { "result": 1 }, error])
+        );
+        assert_eq!(ok(&node, "//", json!(["DEL", "b", "k"]))["result"], 1);
+        let alone = node.send("POST", "/pipeline", &[], format!("[{invalid}]").as_bytes());
+        assert_eq!(alone.json(), json!([error]));
+    }
+}
+
+/// Goal: a command may be in the path, with its last argument in the body, but only with a bearer token.
+#[test]
+fn a_command_in_the_path_needs_a_token() {
+    let (_directory, node) = alone(&[]);
+    let token = [("Authorization", "Bearer any")];
+    let result = |method, path, body: &[u8]| node.send(method, path, &token, body).json()["result"].clone();
+    assert_eq!(result("GET", "/set/a%2Fb/hello%20you", b""), "OK");
+    assert_eq!(result("POST", "//SET/doc?EX=100&NX", br#"{"a": 1}"#), "OK");
+    assert_eq!(result("GET", "/mget/a%2Fb/doc", b""), json!(["hello you", r#"{"a": 1}"#]));
+    assert!(result("GET", "/ttl/doc", b"").as_u64() > Some(50));
+    assert_eq!(result("GET", "/keys/d*", b""), json!(["doc"]));
+    assert_error(&node.send("GET", "/get/%zz", &token, b""), 400, "percent-encoding");
+    assert_error(&node.send("GET", "/get/doc?_token=secret", &token, b""), 400, "Authorization");
+    for headers in [&[][..], &[("Authorization", "Basic YTpi")]] {
+        assert_eq!(node.send("GET", "/flushall", headers, b"").status, 401);
+    }
+    assert_eq!(result("GET", "/dbsize", b""), 2);
+    for page in ["/keys", "/keys/clear", "/cluster"] {
+        let page = node.send("GET", page, &[token[0], ("Accept", "text/html")], b"");
+        assert!(page.status < 400 && !page.body.starts_with(b"{"), "{page:?}");
+    }
+
+    let admin = first_admin(&node, "ada");
+    assert_eq!(admin.send(&node, "GET", "/flushall").status, 401, "a cookie");
+    assert_eq!(node.send("GET", "/flushall", &token, b"").status, 401);
+    assert_eq!(
+        admin.token(&node, &json!({ "label": "app" })).0.send(&node, "GET", "/dbsize").json()["result"],
+        2
+    );
+}
+
+/// Goal: with shards, a script may declare the empty key beside its own, as the JavaScript rate limiters do.
+#[test]
+fn an_empty_key_takes_no_part_in_routing() {
+    for node in layouts(&[]) {
+        let eval = |keys: [&str; 2]| {
+            json!(["EVAL", "return redis.call('INCR', KEYS[1] .. KEYS[2])", 2, keys[0], keys[1]])
+        };
+        assert_eq!(ok(&node, "/", eval(["limit:1", ""]))["result"], 1);
+        assert_eq!(ok(&node, "/multi-exec", json!([eval(["", "limit:1"])])), json!([{ "result": 2 }]));
+    }
 }
 
 /// Goal: each message is one event of one line, and a subscription ends with its client.
