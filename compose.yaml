@@ -69,20 +69,22 @@ x-settings: &settings
   # A new cluster has one user, admin.
   KVORUM_HTTP__LISTEN: 0.0.0.0:8080
   KVORUM_RESP__LISTEN: 0.0.0.0:6379
-  KVORUM_AUTH__ENABLED: "true"
-  KVORUM_AUTH__ADMIN_PASSWORD_FILE: /secrets/admin
+  KVORUM_AUTH__ENABLED: ${KVORUM_AUTH__ENABLED:-true}
+  KVORUM_AUTH__ADMIN_PASSWORD_FILE: ${KVORUM_AUTH__ADMIN_PASSWORD_FILE:-/secrets/admin}
   # Names allowed in the Host header, besides IP addresses and `localhost`. A node checks them until it has loaded its
   # accounts.
-  KVORUM_HTTP__ALLOWED_HOSTS: kvorum,kvorum-proxy,kvorum-1,kvorum-2,kvorum-3,kvorum-4,kvorum-5
+  KVORUM_HTTP__ALLOWED_HOSTS: "kvorum,kvorum-proxy,kvorum-1,kvorum-2,kvorum-3,kvorum-4,kvorum-5\
+    ${KVORUM_HTTP__ALLOWED_HOSTS:+,}${KVORUM_HTTP__ALLOWED_HOSTS:-}"
   # The proxy passes on each client's address.
   KVORUM_PROXY_PROTOCOL_FROM: kvorum-proxy
   # An empty endpoint turns the export of traces off. Compose can only test whether any profile is on: with profiles that
   # lack `monitoring`, set KVORUM_OTLP_ENDPOINT to an empty value or to your own collector.
-  OTEL_EXPORTER_OTLP_ENDPOINT: ${KVORUM_OTLP_ENDPOINT-${COMPOSE_PROFILES:+http://collector:4317}}
+  OTEL_EXPORTER_OTLP_ENDPOINT: >-
+    ${KVORUM_OTLP_ENDPOINT-${OTEL_EXPORTER_OTLP_ENDPOINT-${COMPOSE_PROFILES:+http://collector:4317}}}
   KVORUM_CLUSTER__SEEDS: kvorum-1:7000,kvorum-2:7000,kvorum-3:7000
   KVORUM_CLUSTER__SECRET_FILE: /secrets/cluster
   # A change of these two applies to each shard at the next `up`. While they stay the same, so do an admin's settings.
-  KVORUM_STORE__MAX_BYTES: 512MiB
+  KVORUM_STORE__MAX_BYTES: ${KVORUM_STORE__MAX_BYTES:-512MiB}
   # `lru` makes a cache. Empty: a new cluster evicts nothing, and an existing one keeps its policy.
   KVORUM_STORE__EVICTION: ${KVORUM_STORE__EVICTION:-}
   KVORUM_CLUSTER__RESTORE_SHARD: "0"
@@ -100,7 +102,13 @@ x-shard-settings: &shard-settings
   <<: *settings
   # The shard copies the accounts of the first one. Until then it has no user, so no client can write to it.
   KVORUM_AUTH__ADMIN_PASSWORD_FILE: ""
-  # It copies these as well.
+  KVORUM_USERS_DIR: ""
+  KVORUM_AUTH__USERS_DIR: ""
+  # It copies these as well, in both spellings.
+  KVORUM_STORE__EVICTION_RULES: ""
+  KVORUM_STORE__REDELIVER_PREFIXES: ""
+  KVORUM_STORE__REDELIVER_POPS: ""
+  KVORUM_STORE__ANNOUNCE_CLUSTER: ""
   KVORUM_EVICTION_RULES: ""
   KVORUM_REDELIVER_PREFIXES: ""
   KVORUM_REDELIVER_POPS: ""
@@ -108,7 +116,8 @@ x-shard-settings: &shard-settings
   # The first shard uploads for both. This one would claim the prefix before it is added.
   KVORUM_BACKUP_URL: ""
   KVORUM_CLUSTER__RESTORE_SHARD: "1"
-  KVORUM_HTTP__ALLOWED_HOSTS: shard1,shard1-1,shard1-2,shard1-3
+  KVORUM_HTTP__ALLOWED_HOSTS: "shard1,shard1-1,shard1-2,shard1-3\
+    ${KVORUM_HTTP__ALLOWED_HOSTS:+,}${KVORUM_HTTP__ALLOWED_HOSTS:-}"
   KVORUM_CLUSTER__SEEDS: shard1-1:7000,shard1-2:7000,shard1-3:7000
   # The host cannot reach this port without docker/cluster-ports.yaml. Redis cluster clients then use the plain ports.
   KVORUM_RESP__CLUSTER_LISTEN: ""

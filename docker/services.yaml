@@ -40,9 +40,9 @@ services:
   metrics-by-scrape:
     environment: &metrics
       # KVORUM_METRICS_ENDPOINT names a receiver outside of this project.
-      OTEL_METRICS_EXPORTER: ${KVORUM_METRICS_ENDPOINT:+otlp,}none
-      OTEL_EXPORTER_OTLP_METRICS_ENDPOINT: ${KVORUM_METRICS_ENDPOINT:-}
-      OTEL_METRIC_EXPORT_INTERVAL: "5000"
+      OTEL_METRICS_EXPORTER: ${KVORUM_METRICS_ENDPOINT:+otlp,}${OTEL_METRICS_EXPORTER:-none}
+      OTEL_EXPORTER_OTLP_METRICS_ENDPOINT: ${KVORUM_METRICS_ENDPOINT:-${OTEL_EXPORTER_OTLP_METRICS_ENDPOINT:-}}
+      OTEL_METRIC_EXPORT_INTERVAL: ${OTEL_METRIC_EXPORT_INTERVAL:-5000}
 
   metrics-by-otlp:
     environment:
@@ -53,7 +53,25 @@ services:
   base-node: &base-node
     <<: *lasting
     extends: {service: "metrics-by-${KVORUM_METRICS:-scrape}"}
-    read_only: true
+    env_file: [./settings.env]
+    # This is true, unless a variable is set that cannot reach the nodes. Compose then fails, and prints this text.
+    read_only: "\
+      ${KVORUM_HTTP__LISTEN:+remove KVORUM_HTTP__LISTEN, which the Compose files set; }\
+      ${KVORUM_RESP__LISTEN:+remove KVORUM_RESP__LISTEN, which the Compose files set; }\
+      ${KVORUM_OPS__LISTEN:+remove KVORUM_OPS__LISTEN, which the Compose files set; }\
+      ${KVORUM_PEER__LISTEN:+remove KVORUM_PEER__LISTEN, which the Compose files set; }\
+      ${KVORUM_PEER__ADVERTISE:+remove KVORUM_PEER__ADVERTISE, which the Compose files set; }\
+      ${KVORUM_RESP_ADVERTISE:+remove KVORUM_RESP_ADVERTISE, which the Compose files set; }\
+      ${KVORUM_RESP__CLUSTER_LISTEN:+remove KVORUM_RESP__CLUSTER_LISTEN, which the Compose files set; }\
+      ${KVORUM_RESP__CLUSTER_ADVERTISE:+remove KVORUM_RESP__CLUSTER_ADVERTISE, which the Compose files set; }\
+      ${KVORUM_CLUSTER__SEEDS:+remove KVORUM_CLUSTER__SEEDS, which the Compose files set; }\
+      ${KVORUM_CLUSTER__SECRET_FILE:+remove KVORUM_CLUSTER__SECRET_FILE, which the Compose files set; }\
+      ${KVORUM_CLUSTER__RESTORE_SHARD:+remove KVORUM_CLUSTER__RESTORE_SHARD, which the Compose files set; }\
+      ${KVORUM_DATA__DIR:+remove KVORUM_DATA__DIR, which the Compose files set; }\
+      ${KVORUM_PROXY_PROTOCOL_FROM:+remove KVORUM_PROXY_PROTOCOL_FROM, which the Compose files set; }\
+      ${KVORUM_BACKUP__URL:+write KVORUM_BACKUP_URL in place of KVORUM_BACKUP__URL; }\
+      ${KVORUM_CLUSTER__RESTORE_FROM:+write KVORUM_RESTORE_FROM in place of KVORUM_CLUSTER__RESTORE_FROM; }\
+      true"
     # Longer than `shutdown.deadline_ms`.
     stop_grace_period: 30s
     # Not every engine preserves the check of an image.
@@ -71,9 +89,9 @@ services:
       # Health checks and Prometheus metrics. This port is not published.
       KVORUM_OPS__LISTEN: 0.0.0.0:9100
       # Traces 1 % of requests, if the node has an endpoint.
-      OTEL_TRACES_SAMPLER: parentbased_traceidratio
-      OTEL_TRACES_SAMPLER_ARG: "0.01"
-      KVORUM_DEPLOYMENT: ${COMPOSE_PROJECT_NAME:-}
+      OTEL_TRACES_SAMPLER: ${OTEL_TRACES_SAMPLER:-parentbased_traceidratio}
+      OTEL_TRACES_SAMPLER_ARG: ${OTEL_TRACES_SAMPLER_ARG:-0.01}
+      KVORUM_DEPLOYMENT: ${KVORUM_DEPLOYMENT:-${COMPOSE_PROJECT_NAME:-}}
       KVORUM_PEER__LISTEN: 0.0.0.0:7000
       KVORUM_UNDO_COMMAND: &undo-command ${KVORUM_COMPOSE_COMMAND:-docker compose} run --rm undo{shard}
       # The rules and prefixes of an admin stay, as long as the next three do not change.

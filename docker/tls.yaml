@@ -10,13 +10,13 @@ x-tls: &tls
     node-certificates:
       condition: service_healthy
   environment:
-    KVORUM_HTTP__TLS_CERT_FILE: /certificates/cert.pem
-    KVORUM_HTTP__TLS_KEY_FILE: /certificates/key.pem
-    KVORUM_RESP__TLS_CERT_FILE: /certificates/cert.pem
-    KVORUM_RESP__TLS_KEY_FILE: /certificates/key.pem
-    KVORUM_PEER__TLS_CERT_FILE: /certificates/cert.pem
-    KVORUM_PEER__TLS_KEY_FILE: /certificates/key.pem
-    KVORUM_PEER__TLS_CA_FILE: /certificates/ca.pem
+    KVORUM_HTTP__TLS_CERT_FILE: ${KVORUM_HTTP__TLS_CERT_FILE:-/certificates/cert.pem}
+    KVORUM_HTTP__TLS_KEY_FILE: ${KVORUM_HTTP__TLS_KEY_FILE:-/certificates/key.pem}
+    KVORUM_RESP__TLS_CERT_FILE: ${KVORUM_RESP__TLS_CERT_FILE:-/certificates/cert.pem}
+    KVORUM_RESP__TLS_KEY_FILE: ${KVORUM_RESP__TLS_KEY_FILE:-/certificates/key.pem}
+    KVORUM_PEER__TLS_CERT_FILE: ${KVORUM_PEER__TLS_CERT_FILE:-/certificates/cert.pem}
+    KVORUM_PEER__TLS_KEY_FILE: ${KVORUM_PEER__TLS_KEY_FILE:-/certificates/key.pem}
+    KVORUM_PEER__TLS_CA_FILE: ${KVORUM_PEER__TLS_CA_FILE:-/certificates/ca.pem}
     # For commands inside of the containers.
     KVORUM_URL: https://localhost:8080
     KVORUM_CA: /certificates/ca.pem

@@ -28,7 +28,7 @@ x-node: &node
     REDIS_VOLUME: ${REDIS_VOLUME:?set it to the volume of the single container}
     KVORUM_CLUSTER__SECRET_FILE: /cluster/secret
     KVORUM_PROXY_PROTOCOL_FROM: redis
-    OTEL_EXPORTER_OTLP_ENDPOINT: ${KVORUM_OTLP_ENDPOINT:-}
+    OTEL_EXPORTER_OTLP_ENDPOINT: ${KVORUM_OTLP_ENDPOINT-${OTEL_EXPORTER_OTLP_ENDPOINT:-}}
   healthcheck: *check
 
 services:

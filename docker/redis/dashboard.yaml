@@ -3,7 +3,7 @@
 x-node: &node
   environment:
     KVORUM_HTTP__LISTEN: 0.0.0.0:8080
-    KVORUM_HTTP__ALLOWED_HOSTS: redis,kvorum
+    KVORUM_HTTP__ALLOWED_HOSTS: redis,kvorum${KVORUM_HTTP__ALLOWED_HOSTS:+,}${KVORUM_HTTP__ALLOWED_HOSTS:-}
 
 services:
   kvorum-1: *node

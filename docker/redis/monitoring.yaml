@@ -2,7 +2,7 @@
 
 x-node: &node
   environment:
-    OTEL_EXPORTER_OTLP_ENDPOINT: ${KVORUM_OTLP_ENDPOINT-http://kvorum-collector:4317}
+    OTEL_EXPORTER_OTLP_ENDPOINT: ${KVORUM_OTLP_ENDPOINT-${OTEL_EXPORTER_OTLP_ENDPOINT-http://kvorum-collector:4317}}
 
 services:
   kvorum-1: *node

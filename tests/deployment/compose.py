@@ -3,6 +3,7 @@
 import json
 import os
 import pathlib
+import re
 import subprocess
 import tempfile
 
@@ -13,11 +14,15 @@ OWN_SERVICES = {name: {"image": "own"} for name in ("prometheus", "grafana", "te
 
 
 def config(directory, variables, shell):
-    own = {key: value for key, value in os.environ.items() if not key.startswith(("KVORUM_", "AWS_", "COMPOSE_"))}
+    prefixes = ("KVORUM_", "OTEL_", "AWS_", "COMPOSE_")
+    own = {key: value for key, value in os.environ.items() if not key.startswith(prefixes)}
     with tempfile.NamedTemporaryFile("w") as file:
         print(variables, file=file, flush=True)
         command = ["docker", "compose", "--env-file", file.name, "--profile", "*", "config", "--format", "json"]
-        return json.loads(subprocess.check_output(command, cwd=directory, env=own | shell))["services"]
+        done = subprocess.run(command, cwd=directory, env=own | shell, capture_output=True, text=True)
+    if done.returncode:
+        raise ValueError(done.stderr)
+    return json.loads(done.stdout)["services"]
 
 
 def checkout(variables="", **shell):
@@ -48,15 +53,45 @@ def check_flags_stay_out_of_the_command():
 
 
 def check_same_variables():
-    """Goal: both files give a node the same settings. No limit or policy overrides the flags of Redis."""
+    """Goal: both files give a node the same settings. No default overrides the flags of Redis."""
     shared = [f"KVORUM_{name}" for name in ("BACKUP", "UNDO", "EVICTION", "REDELIVER", "CLUSTER__RESTORE_FROM")]
-    for variables in ("", f"{URL}KVORUM_UNDO_WINDOW_S=5\nKVORUM_EVICTION_RULES=\nKVORUM_STORE__EVICTION=lru"):
+    for variables in ("", f"{URL}KVORUM_UNDO_WINDOW_S=5\nKVORUM_EVICTION_RULES="):
         services = included(variables, **KEYS)
         assert settings(services, "AWS_", *shared) == settings(checkout(variables, **KEYS), "AWS_", *shared)
         assert (settings(services, *KEYS) == KEYS) == bool(variables)
         assert services["kvorum-backup-keys"]["deploy"]["replicas"] == bool(variables)
         assert not settings(services, *(f"KVORUM_{name}__" for name in ("STORE", "RESP", "AUTH", "DATA", "HTTP")))
         assert "mem_limit" not in services["kvorum-2"]
+
+
+def check_every_setting():
+    """Goal: each setting in .env reaches the nodes, or Compose names it. The variables of an application reach none."""
+    manual = (ROOT / "src/docs/configuration.md").read_text()
+    keys = re.findall(r"(?m)^\| `(\w+)\.(\w+)` \|", manual)
+    names = {f"KVORUM_{section}__{key}".upper() for section, key in keys}
+    names |= set(re.findall(r'"(KVORUM_[A-Z_]*[A-Z])"', (ROOT / "src/config/load.rs").read_text()))
+    otlp = (ROOT / "src/telemetry/otlp/settings.rs").read_text().split("#[cfg(test)]")[0]
+    names |= set(re.findall(r'"(OTEL_[A-Z_]*[A-Z])"', otlp)) - {"OTEL_LOGS_EXPORTER"}
+    # The command `docker` sets this one itself, which hides the line of a file.
+    assert "a=b" in checkout(OTEL_RESOURCE_ATTRIBUTES="a=b")["kvorum-2"]["environment"]["OTEL_RESOURCE_ATTRIBUTES"]
+    names.remove("OTEL_RESOURCE_ATTRIBUTES")
+    for what in re.findall(r'(?:of\(names, |file\()"([A-Z_]+)"\)', otlp):
+        names |= {f"OTEL_EXPORTER_OTLP_{signal}{what}" for signal in ("", "TRACES_", "METRICS_")}
+    assert len(names) > 150 and "OTEL_EXPORTER_OTLP_TRACES_HEADERS" in names
+    foreign = ["DATABASE_PASSWORD", "KVORUM_TOKEN", "KVORUM_URL", "KVORUM_SHOP__MODE"]
+    tls = "COMPOSE_FILE=compose.yaml:docker/tls.yaml\n"
+    for project in (lambda text: checkout(tls + text), lambda text: included(text, ("dashboard", "monitoring"))):
+        try:
+            project("".join(f"{name}=x\n" for name in names))
+            raise AssertionError("the files fix some addresses")
+        except ValueError as error:
+            named = set(re.findall(r"(?:remove|in place of) (\w+)", str(error)))
+        assert len(named) < 20
+        lines = [f"{name}='mark $1 #'\n" for name in names - named] + [f"{name}=foreign\n" for name in foreign]
+        node = project("".join(lines))["kvorum-2"]["environment"]
+        lost = [name for name in names - named if not (node.get(name) or "").endswith("mark $$1 #")]
+        assert not lost, lost
+        assert "foreign" not in node.values()
 
 
 def check_own_env_file():
@@ -147,6 +182,7 @@ def check_paths_of_metrics():
 CHECKS = [
     check_paths_of_metrics,
     check_same_variables,
+    check_every_setting,
     check_flags_stay_out_of_the_command,
     check_own_env_file,
     check_bucket_directory,

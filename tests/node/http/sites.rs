@@ -186,7 +186,8 @@ fn the_sample_cluster_allows_its_names() {
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/compose.yaml");
     let text = std::fs::read_to_string(path).expect("the sample is there");
     let allowed = text.lines().find_map(|line| line.trim().strip_prefix("KVORUM_HTTP__ALLOWED_HOSTS: "));
-    let allowed: Vec<&str> = allowed.expect("the setting is there").split(',').collect();
+    let allowed: Vec<&str> =
+        allowed.expect("the setting is there").trim_matches(['"', '\\']).split(',').collect();
     let services = text.lines().filter_map(|line| line.strip_prefix("  ")?.strip_suffix(':'));
     let nodes: Vec<&str> = services.filter(|name| name.starts_with("kvorum-")).collect();
     assert_eq!(nodes.len(), 5, "three, and two more for a larger cluster");
