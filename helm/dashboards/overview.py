@@ -51,7 +51,7 @@ def dashboard():
         tile(
             "Failed commands",
             "Fraction of commands that failed with a server-side error. Invalid requests do not count.",
-            f"(sum(rate(kvorum_commands_total{{cluster, {FAILED}}}[$rate])) or vector(0))"
+            f"(sum(rate(kvorum_command_errors_total{{cluster, {FAILED}}}[$rate])) or vector(0))"
             " / (sum(rate(kvorum_commands_total{cluster}[$rate])) > 0)",
             "percentunit",
             (GOOD, (0.001, NOTICE), (0.01, BAD)),
@@ -83,7 +83,7 @@ def dashboard():
         graph(
             "Errors by code",
             "Failed commands per second, including invalid requests. src/docs/http.md lists the codes.",
-            {"{{outcome}}": 'sum by (outcome) (rate(kvorum_commands_total{cluster, outcome!="ok"}[$rate]))'},
+            {"{{outcome}}": "sum by (outcome) (rate(kvorum_command_errors_total{cluster}[$rate])) > 0"},
             "ops",
             bars=True,
             stack=True,

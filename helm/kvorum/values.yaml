@@ -41,7 +41,8 @@ image:
   pullPolicy: IfNotPresent
 
 # Secrets with registry credentials
-# @schema {"items": {"type": ["string", "object"]}}
+# @schema {"items": {"type": ["string", "object"], "additionalProperties": false,
+# @schema "properties": {"name": {"type": "string"}}}}
 imagePullSecrets: []
 
 # Overrides the chart name in object names
@@ -64,7 +65,7 @@ store:
   # @schema {"minimum": 0}
   maxKeys: 0
   # Eviction policy at the limit; `lru` makes a cache. Empty: a new cluster rejects writes when it is full, and an existing
-  # one keeps its policy. `allkeys-lru` and `allkeys-lfu` mean `lru` and `lfu`
+  # one has the policy from before this value was set. `allkeys-lru` and `allkeys-lfu` mean `lru` and `lfu`
   # @schema {"enum": ["", "lru", "volatile-lru", "volatile-ttl", "noeviction", "lfu",
   # @schema "volatile-lfu", "volatile-random", "allkeys-random", "allkeys-lru", "allkeys-lfu"]}
   eviction: ""
@@ -95,13 +96,13 @@ store:
   # A new cluster redelivers a blocking pop of these keys if its reply is lost; a job can then run twice
   # @schema {"maxItems": 256, "items": {"type": "string", "pattern": "^[^,*\\s]*$"}}
   redeliverPrefixes: ["queue:", celery]
-  # Redeliver for all keys or for none, in place of the prefixes. null: keep the cluster's setting
+  # Redeliver for all keys or for none, in place of the prefixes. null: the cluster's own setting
   # @schema {"type": ["boolean", "null"]}
   redeliverPops: null
-  # false: reject `CLUSTER` as a standalone Redis does. null: keep the cluster's setting
+  # false: reject `CLUSTER` as a standalone Redis does. null: the cluster's own setting
   # @schema {"type": ["boolean", "null"]}
   announceCluster: null
-  # Maximum value size, up to `100MiB`. Empty: keep the cluster's setting
+  # Maximum value size, up to `100MiB`. Empty: the cluster's own setting
   # @schema {"type": ["string", "integer"]}
   maxValueBytes: ""
 
@@ -301,7 +302,7 @@ lifecycle:
   # @schema {"minimum": 1}
   deadlineSeconds: 25
 # Termination grace period, which limits that longer wait; at least `lifecycle.waitSeconds` plus `lifecycle.deadlineSeconds`.
-# null: one day, or 60 with `extraContainers`
+# null: 300, or that sum plus 5 if it is higher
 # @schema {"type": ["integer", "null"], "minimum": 1}
 terminationGracePeriodSeconds: null
 
@@ -407,8 +408,9 @@ securityContext:
     drop: [ALL]
   readOnlyRootFilesystem: true
 
-# Extra environment variables for the nodes
-# @schema {"items": {"type": "object"}}
+# Extra environment variables for the nodes. One replaces the chart's variable of its name, and other values can use it
+# as `$(NAME)`
+# @schema {"items": {"type": "object", "required": ["name"]}}
 extraEnv: []
 # Extra environment variable sources
 # @schema {"items": {"type": "object"}}
@@ -449,7 +451,7 @@ metrics:
   # Kind of Prometheus Operator monitor
   # @schema {"enum": ["PodMonitor", "ServiceMonitor"]}
   kind: PodMonitor
-  # Create the monitor: `auto`, `true` or `false`; `auto`: if its CRD is installed
+  # Create the monitor: `auto`, `true` or `false`; `auto`: if its CRD is installed and `telemetry.metrics` is off
   # @schema {"enum": ["auto", true, false]}
   enabled: auto
   # Labels by which Prometheus selects the monitor
@@ -496,14 +498,14 @@ dashboards:
 telemetry:
   # OTLP endpoint for traces, such as `http://collector:4317`; empty: no export
   endpoint: ""
-  # `grpc` or `http/protobuf`
-  # @schema {"enum": ["grpc", "http/protobuf"]}
-  protocol: grpc
+  # `grpc` or `http/protobuf`; empty: gRPC if the endpoint's port is 4317, and otherwise HTTP
+  # @schema {"enum": ["", "grpc", "http/protobuf"]}
+  protocol: ""
   # Fraction of requests to trace
   # @schema {"type": "number", "minimum": 0, "maximum": 1}
   sampleRatio: 0.01
-  # Also export metrics to the endpoint, every 15 seconds. If they reach a Prometheus that scrapes the nodes, set
-  # `metrics.enabled` to false
+  # Also export metrics to the endpoint, every 15 seconds. The chart then creates no monitor, unless
+  # `metrics.enabled` is true
   metrics: false
 
 undo:
@@ -586,8 +588,14 @@ ingress:
   className: ""
   # Annotations for the Ingress
   annotations: {}
-  # Hosts and paths: `[{host: kv.example.com, path: /}]`. The default path is `http.basePath`
-  # @schema {"items": {"type": "object", "required": ["host"]}}
+  # Hosts, each with a `path` and a `pathType`, or with a list of these: `[{host: kv.example.com, paths: [{path: /v1/kv}]}]`.
+  # The default path is `http.basePath`
+  # @schema {"items": {"type": "object", "required": ["host"], "additionalProperties": false, "properties": {
+  # @schema   "host": {"type": "string"}, "path": {"type": "string"}, "pathType": {"type": "string"},
+  # @schema   "paths": {"type": "array", "minItems": 1, "items": {"type": "object", "required": ["path"],
+  # @schema     "additionalProperties": false, "properties": {
+  # @schema       "path": {"type": "string", "pattern": "^/"}, "pathType": {"type": "string"}}}}},
+  # @schema   "dependencies": {"paths": {"properties": {"path": false, "pathType": false}}}}}
   hosts: []
   # Certificates: `[{secretName: ..., hosts: [...]}]`
   # @schema {"items": {"type": "object"}}

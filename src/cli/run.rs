@@ -6,11 +6,12 @@ use std::path::PathBuf;
 use clap::builder::{PathBufValueParser, Resettable, TypedValueParser};
 use clap::{CommandFactory, FromArgMatches};
 
+use super::arguments::cluster::Lifecycle;
 use super::arguments::help::with_groups;
 use super::arguments::root::{Arguments, Command};
 use super::commands::{
-    accounts, analyze, backup, bucket, cluster, command, evict, export, files, generate, keys, lifecycle,
-    many, node, redis_server, secret, serve, settings, shard, undo, watch,
+    accounts, analyze, backup, bucket, cluster, command, deployment_test, evict, export, files, generate,
+    keys, lifecycle, many, node, redis_server, secret, serve, settings, shard, undo, watch,
 };
 use super::exit::{Exit, Failure};
 use super::process_list::hide_secrets;
@@ -99,7 +100,8 @@ fn dispatch(arguments: Arguments) -> Result<Exit, Failure> {
         Some(Command::Cluster(command)) => cluster::run(&command),
         Some(Command::Shard(command)) => shard::run(&command),
         Some(Command::Evict(command)) => evict::run(&command),
-        Some(Command::Lifecycle(command)) => lifecycle::pre_stop(&command),
+        Some(Command::Lifecycle(Lifecycle::PreStop(arguments))) => lifecycle::pre_stop(&arguments),
+        Some(Command::Lifecycle(Lifecycle::Test(arguments))) => deployment_test::run(*arguments),
         Some(Command::Compact(server)) => node::compact(&server),
         Some(Command::Bench(options)) => bench::run(&options),
         Some(Command::Backup(backup)) => bucket::backup(&backup),

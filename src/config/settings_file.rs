@@ -11,7 +11,7 @@ use std::path::Path;
 use super::load::from_toml;
 use super::read::{number, switch};
 use super::store::{setting_of, value_of};
-use crate::model::{Assignment, SettingType, SettingValue};
+use crate::model::{Assignment, Setting, SettingType, SettingValue};
 use crate::text::redact;
 
 #[derive(Default)]
@@ -22,6 +22,10 @@ pub(crate) struct SettingsFile {
     pub(crate) keep_keys: bool,
     /// A change that costs keys waits until they are spread over this many shards.
     pub(crate) shards: u64,
+    /// Whether a change that costs keys waits until the node's StatefulSet carries the same text.
+    pub(crate) needs_stateful_set: bool,
+    /// Whether the node ignores the file for now. Unlike an empty file, this takes no setting back.
+    pub(crate) is_paused: bool,
 }
 
 impl SettingsFile {
@@ -32,6 +36,8 @@ impl SettingsFile {
             let key = name.strip_prefix("store.").unwrap_or(&name);
             let read = match (key, setting_of(key)) {
                 ("keep_keys", _) => switch(&value).map(|is_on| file.keep_keys = is_on),
+                ("needs_stateful_set", _) => switch(&value).map(|is_on| file.needs_stateful_set = is_on),
+                ("paused", _) => switch(&value).map(|is_on| file.is_paused = is_on),
                 ("shards", _) => number(&value, ..).map(|shards| file.shards = shards),
                 (_, Some(setting)) => {
                     value_of(setting, &value).map(|value| file.assignments.push((setting, value)))
@@ -40,8 +46,13 @@ impl SettingsFile {
             };
             read.map_err(|error| format!("{}: `{name}`: {error}", path.display()))?;
         }
-        file.assignments.retain(|(_, value)| *value != SettingValue::Unset);
+        file.assignments.retain(|(_, value)| *value != SettingValue::Unset && !file.is_paused);
         file.assignments.sort_by_key(|(setting, _)| setting.kind == SettingType::Prefixes);
         Ok(file)
+    }
+
+    /// Reads a value as [`SettingValue`] prints it.
+    pub(crate) fn value(setting: &Setting, text: &str) -> Option<SettingValue> {
+        value_of(setting, &text.into()).ok()
     }
 }

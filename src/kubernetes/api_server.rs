@@ -23,6 +23,8 @@ const ANSWER: Duration = Duration::from_secs(5);
 /// Longest answer that is read. Objects have at most 1.5 MiB.
 const MAX_ANSWER_BYTES: usize = 4 << 20;
 
+const SETTINGS_ANNOTATION: &str = "kvorum-settings";
+
 /// The API server and this pod's way to it.
 #[derive(Clone, Debug)]
 pub struct ApiServer {
@@ -61,6 +63,13 @@ impl ApiServer {
     /// The uid of a pod's StatefulSet. An upgrade keeps it, and a reinstall does not.
     pub(crate) async fn stateful_set_uid(&self, pod: &Pod) -> Option<String> {
         Some(self.stateful_set(pod).await.ok()?["metadata"]["uid"].as_str()?.to_owned())
+    }
+
+    /// The text of the settings file that a pod's StatefulSet carries.
+    pub(crate) async fn settings_file(&self, pod: &Pod) -> Result<String, String> {
+        let set = self.stateful_set(pod).await?;
+        let text = set["metadata"]["annotations"][SETTINGS_ANNOTATION].as_str().map(str::to_owned);
+        text.ok_or_else(|| format!("the StatefulSet {} has no annotation {SETTINGS_ANNOTATION}", pod.set))
     }
 
     async fn stateful_set(&self, pod: &Pod) -> Result<Value, String> {

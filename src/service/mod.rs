@@ -58,7 +58,7 @@ pub(crate) use backup::{Backup, BackupSchedule, BackupStatus, Standing};
 pub(crate) use blocking::{OpenPop, Waiter};
 pub(crate) use caller::{Caller, Forwarded, Origin, SessionChange};
 pub(crate) use client_options::{ClientOptions, OutputLimit, OutputLimits};
-pub(crate) use cluster::{ClusterView, EvictionView, MemberState, NoReply, Quorum};
+pub(crate) use cluster::{ClusterView, EvictionView, FollowedFile, MemberState, NoReply, Quorum};
 pub use config::Config;
 pub(crate) use context::Requester;
 pub(crate) use error::Rejection;

@@ -4,10 +4,11 @@ use std::fs;
 use std::path::PathBuf;
 
 use serde_json::{Value, json};
+use sha1::{Digest, Sha1};
 
 use crate::harness::cluster::{Cluster, await_ready, keys, settled};
 use crate::harness::wait_for_value;
-use crate::harness::{Node, eventually, shards};
+use crate::harness::{Node, eventually, program, shards};
 
 const FIRST: &str = "the first password";
 const SECOND: &str = "the second password";
@@ -221,6 +222,67 @@ fn only_the_line_of_a_user_changes_the_policy() {
     let [node] = places.start([0]);
     places.write(0, "settings", "max_keys = 5\neviction = 'lru'");
     wait_for_value("the policy of the user", json!("lru"), || setting(&node, "eviction"));
+}
+
+/// Goal: a setting that leaves the file gets its earlier value, also after a restart and a second change. It stays if it has
+/// no earlier value, or if an admin has changed it. A paused file takes nothing back.
+#[test]
+fn a_revert_reverts() {
+    let places = with_settings(1, "eviction = 'lru'\nmax_bytes = '64MiB'");
+    let [node] = places.start([0]);
+    run(&node, &["cluster", "settings", "--redeliver-prefixes=queue:"]);
+    let values = |node: &Node| {
+        json!(
+            ["max_value_bytes", "redeliver_pops", "redeliver_prefixes", "eviction"]
+                .map(|name| setting(node, name))
+        )
+    };
+    let before = values(&node);
+    for bytes in [1 << 20, 2 << 20] {
+        places.write(
+            0,
+            "settings",
+            &format!("max_value_bytes = {bytes}\nmax_keys = 7\nredeliver_pops = true"),
+        );
+        wait_for_value("the change", json!([bytes, true, "", "lru"]), || values(&node));
+    }
+    run(&node, &["cluster", "settings", "--max-keys=9"]);
+    node.terminate();
+    places.write(0, "settings", "paused = true");
+    let [node] = places.start([0]);
+    assert_eq!(values(&node)[0], 2 << 20);
+    places.write(0, "settings", "");
+    wait_for_value("the earlier values", before, || values(&node));
+    assert_eq!([setting(&node, "max_keys"), setting(&node, "max_bytes")], [9, 64 << 20]);
+}
+
+/// Goal: the test of a deployment passes on the setting of an admin, and names a file that is late or that fails.
+#[test]
+fn the_test_of_a_deployment_gives_its_reasons() {
+    const FILE: &str = "max_keys = 5";
+    let places = with_settings(1, FILE);
+    places.write(0, "password", FIRST);
+    let [node] = places.start([0]);
+    let test = |file: &str| {
+        let (url, password) = (node.url(), places.file(0, "password").display().to_string());
+        let shard = format!("{}={url}", hex::encode(Sha1::digest(file)));
+        let urls = ["--url", &url, "--write-at", &url, "--read-at", &url, "--shard", &shard];
+        let mut test =
+            program(&["lifecycle", "test", "test:1", "--wait-s=0", "--max-keys=5", "--name=admin"]);
+        test.args(urls).args(["--role=editor", "--write=test:", "--password-file", &password]);
+        let done = test.env("XDG_CONFIG_HOME", places.file(0, "home")).output().expect("it runs");
+        (done.status.success(), String::from_utf8([done.stdout, done.stderr].concat()).expect("text"))
+    };
+    let says = |file, expected: (bool, &str)| {
+        let (passes, text) = test(file);
+        assert!(passes == expected.0 && text.contains(expected.1), "{text}");
+    };
+    run(&node, &["cluster", "settings", "--max-keys=9"]);
+    says(FILE, (true, "note: the cluster has max_keys 9, not 5"));
+    says("max_keys = 6", (false, "have not received"));
+    places.write(0, "settings", "max_kyes = 5");
+    eventually("the reason", || run(&node, &["cluster", "status"]).contains("max_kyes").then_some(()));
+    says("max_kyes = 5", (false, "unknown key `max_kyes`"));
 }
 
 /// Goal: with a settings file, `store.*` only seeds.

@@ -145,15 +145,7 @@ fn a_node_tells_an_upgrade_from_a_reinstall() {
     let directory = tempfile::tempdir().expect("a directory");
     let (port, _requests) =
         server(directory.path(), &[FIRST, FIRST, ("200 OK", r#"{"metadata":{"uid":"second"}}"#)]);
-    let places = Followers(
-        Cluster::of(1, 0)
-            .with("peer.advertise", "kv-0.kv-headless.shop.svc:7000")
-            .with("kubernetes.leave", "true")
-            .with("kubernetes.account_dir", &directory.path().display().to_string()),
-    );
-    let mut variables = places.variables(0);
-    variables.push(("KUBERNETES_SERVICE_HOST", "127.0.0.1".to_owned()));
-    variables.push(("KUBERNETES_SERVICE_PORT", port.to_string()));
+    let (places, variables) = pod_of(directory.path(), port);
     let start = |max_keys: u64| {
         places.write(0, "settings", &format!("keep_keys = true\neviction = 'lru'\nmax_keys = {max_keys}"));
         let node = places.0.try_begin_with(0, &variables).join().expect("no panic").expect("it starts");
@@ -169,4 +161,45 @@ fn a_node_tells_an_upgrade_from_a_reinstall() {
     let node = start(1);
     await_unapplied(&node, "would evict keys");
     assert_eq!(keys(&node).len(), 3);
+}
+
+/// The place of a node that reads its StatefulSet from this port, and its variables.
+fn pod_of(account: &Path, port: u16) -> (Followers, Vec<(&'static str, String)>) {
+    let places = Followers(
+        Cluster::of(1, 0)
+            .with("peer.advertise", "kv-0.kv-headless.shop.svc:7000")
+            .with("kubernetes.leave", "true")
+            .with("kubernetes.account_dir", &account.display().to_string()),
+    );
+    let mut variables = places.variables(0);
+    variables.push(("KUBERNETES_SERVICE_HOST", "127.0.0.1".to_owned()));
+    variables.push(("KUBERNETES_SERVICE_PORT", port.to_string()));
+    (places, variables)
+}
+
+/// Goal: a file that its StatefulSet does not carry evicts nothing. A stopping node applies the file that it does carry, and
+/// waits for a snapshot of the smaller store.
+#[test]
+fn only_an_accepted_release_evicts() {
+    const SMALL: (&str, &str) = (
+        "200 OK",
+        r#"{"metadata":{"uid":"a","annotations":{"kvorum-settings":"needs_stateful_set = true\nmax_bytes = 3000000"}}}"#,
+    );
+    let directory = tempfile::tempdir().expect("a directory");
+    let (port, _requests) = server(directory.path(), &[SMALL; 100]);
+    let (places, variables) = pod_of(directory.path(), port);
+    places.write(0, "settings", "eviction = 'lru'\nmax_bytes = '64MiB'");
+    let node = places.0.try_begin_with(0, &variables).join().expect("no panic").expect("it starts");
+    await_ready(&node);
+    (0..40).for_each(|n| assert_eq!(node.put(&format!("/v1/kv/{n}"), &vec![7; 500_000]).status, 201));
+    assert!(node.client(&["compact"]).status.success());
+    places.write(0, "settings", "needs_stateful_set = true\nmax_bytes = '1MiB'");
+    await_unapplied(&node, "Kubernetes has rejected");
+    assert_eq!(keys(&node).len(), 40);
+
+    let stop = node.client(&["lifecycle", "pre-stop", "--wait-s", "60"]);
+    assert!(String::from_utf8_lossy(&stop.stdout).contains("may stop"), "{stop:?}");
+    let snapshot_index = node.get("/v1/stats").json()["raft"]["snapshot_index"].as_u64();
+    let evicted_index = node.get("/v1/kv/30").json()["gone"]["index"].as_u64();
+    assert!(keys(&node).len() == 5 && evicted_index.is_some() && snapshot_index >= evicted_index);
 }

@@ -39,6 +39,11 @@ fn a_stop_waits_for_the_missing_voter() {
     let brief = nodes[0].client(&["lifecycle", "pre-stop", "--wait-s", "5"]);
     assert!(String::from_utf8_lossy(&brief.stdout).contains("no permission after 5 s"), "{brief:?}");
     assert_eq!(waiting.try_wait().expect("a status"), None);
+    let status = String::from_utf8(nodes[1].client(&["cluster", "status"]).stdout).expect("text");
+    assert!(
+        status.contains(&format!("member {}, it waits for the permission to stop", id(&nodes[0]))),
+        "{status}"
+    );
     serves(&nodes, "meanwhile");
     let _back = places.start(place);
     assert!(result(waiting).contains("the node may stop"));

@@ -30,8 +30,8 @@ def check_out(checkout, is_released):
     source = "git archive $KVORUM_RELEASED" if is_released else "tar -c"
     shell(f"{source} compose.yaml .env docker helm | tar -x -C {checkout}")
     file = checkout / "compose.yaml"
-    before, after = file.read_text().split("KVORUM_STORE__MAX_BYTES: 512MiB")
-    file.write_text(f"{before}KVORUM_STORE__MAX_BYTES: 4MiB{after}")
+    before, after = file.read_text().split("512MiB")
+    file.write_text(f"{before}4MiB{after}")
     ENVIRONMENT["KVORUM_IMAGE"] = os.environ["KVORUM_IMAGE"] + ("-released" if is_released else "")
 
 

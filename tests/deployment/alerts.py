@@ -93,7 +93,9 @@ def test_an_alert_names_its_release_and_its_runbook():
         "runbook": "src/docs/runbooks.md#kvorumnoleader",
         "runbook_url": "https://wiki.example/runbooks#kvorumnoleader",
     }
-    alert = {"exp_labels": {"severity": "critical", "kvorum_cluster": "kvorum"}, "exp_annotations": annotations}
+    # These series have no namespace, as if they were pushed.
+    labels = {"severity": "critical", "kvorum_cluster": "kvorum", "namespace": "shop"}
+    alert = {"exp_labels": labels, "exp_annotations": annotations}
     evaluate(
         [groups("kvorum", runbookUrl="https://wiki.example/runbooks")],
         cluster("kvorum", has_leader="1x5 0x30"),
@@ -108,6 +110,15 @@ def test_pushed_metrics_have_rates():
     for values, expected in (({}, "15000"), ({"extraEnv": [own]}, "7000")):
         variables = node_of(render(SOUND | telemetry | values))["env"]
         assert [one["value"] for one in variables if one["name"] == own["name"]] == [expected]
+
+
+def test_a_metric_takes_one_way():
+    """Goal: pushed metrics are scraped as well only on request."""
+    pushed = {"telemetry": {"endpoint": "http://collector:4318", "metrics": True}}
+    for values, is_scraped in (({}, True), (pushed, False), (pushed | {"metrics": {"enabled": True}}, True)):
+        objects = render(SOUND | values, "--api-versions=monitoring.coreos.com/v1/PodMonitor")
+        assert (("PodMonitor", "kvorum") in objects) == is_scraped
+        assert "OTEL_EXPORTER_OTLP_PROTOCOL" not in json.dumps(node_of(objects))
 
 
 if __name__ == "__main__":

@@ -62,10 +62,10 @@ def check_shards():
     assert variables(two, "kvorum-shard-1") == SOURCE | {SHARD: "1"}
     grown = against(one, backup=BACKUP, shards=2)
     assert variables(grown, "kvorum-shard-1") == {}
-    assert grown["StatefulSet", "kvorum"] == one["StatefulSet", "kvorum"]
+    assert grown["StatefulSet", "kvorum"]["spec"] == one["StatefulSet", "kvorum"]["spec"]
     later = against(grown, backup=BACKUP, shards=2)
     assert variables(later, "kvorum-shard-1") == SOURCE | {SHARD: "1"}
-    assert later["StatefulSet", "kvorum-shard-1"] == grown["StatefulSet", "kvorum-shard-1"]
+    assert later["StatefulSet", "kvorum-shard-1"]["spec"] == grown["StatefulSet", "kvorum-shard-1"]["spec"]
 
 
 def check_credentials():

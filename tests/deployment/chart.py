@@ -113,7 +113,8 @@ def check_security(objects):
             if not rights or own.get("readOnlyRootFilesystem") is not True:
                 yield f"{name}: the container {container['name']} has rights that it does not need"
             sees_password = any(mount["name"] == "admin-password" for mount in container.get("volumeMounts", []))
-            if sees_password and container["name"] not in ("kvorum", "login"):
+            logs_in = container["name"] == "login" or container.get("args", [])[:2] == ["lifecycle", "test"]
+            if sees_password and not logs_in and container["name"] != "kvorum":
                 yield f"{name}: the container {container['name']} sees the admin's password, and a token of its own would do"
             if any("subPath" in mount for mount in container.get("volumeMounts", [])):
                 yield f"{name}: a part of a volume is mounted, and a change of a secret does not reach it"

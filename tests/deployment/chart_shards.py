@@ -1,5 +1,6 @@
 """Checks the objects that the chart renders for several shards, and for a change of a release that exists."""
 
+import hashlib
 import json
 import re
 import tempfile
@@ -121,7 +122,7 @@ def test_more_shards_restart_no_node():
     one, two, three = (sharded(count, tls=TLS) for count in (1, 2, 3))
     for before, name in ((one, SETS[0]), (two, SETS[1])):
         for kind in ("StatefulSet", "PodDisruptionBudget"):
-            assert before[kind, name] == three[kind, name], (kind, name)
+            assert before[kind, name]["spec"] == three[kind, name]["spec"], (kind, name)
         assert config(before, name) == config(three, name)
     assert not [name for _, name in one if "shard" in name]
 
@@ -304,12 +305,13 @@ def test_the_job_for_rules():
 
 
 def test_the_settings_of_every_shard_are_checked():
-    """Goal: each step of `helm test` goes to one shard, with a token that the login has saved for its servers."""
-    objects = sharded(3, service={"shards": 3})
-    (_, logins), *others = steps(objects["Pod", "kvorum-test-settings"])
-    assert [urls for _, urls in others] == [[f"http://{host(name, n)}:8080" for n in range(3)] for name in SETS]
-    service = f"http://kvorum.{NAMESPACE}.svc.cluster.local:8080"
-    assert logins == [service, *(url for _, urls in others for url in urls)]
+    """Goal: `helm test` asks only the nodes of each shard for the checksum of that shard's file."""
+    objects = sharded(3, service={"shards": 3}, store={"redeliverPops": True})
+    ((command, _),) = steps(objects["Pod", "kvorum-test"])
+    found = [flag.split("=")[1:] for flag in command.split() if flag.startswith("--shard=")]
+    files = [objects["ConfigMap", name]["data"]["store.toml"].encode() for name in SETS]
+    urls = [",".join(f"http://{host(name, n)}:8080" for n in range(3)) for name in SETS]
+    assert found == [[hashlib.sha1(file).hexdigest(), url] for file, url in zip(files, urls, strict=True)]
 
 
 def test_lowering_drains_first():

@@ -123,7 +123,7 @@ def check_running_nodes():
     """Goal: the values restart no node, and a policy has the name that chart 0.6.0 gives it."""
     for policy in ("lru", "lfu"):
         objects = release(eviction=f"allkeys-{policy}", evictionRules=["never database=0"], redeliverPops=True)
-        assert objects["StatefulSet", "kvorum"] == release()["StatefulSet", "kvorum"]
+        assert objects["StatefulSet", "kvorum"]["spec"] == release()["StatefulSet", "kvorum"]["spec"]
         assert set(store_section(objects)) == {"eviction", "max_bytes", "max_keys"}
         assert store_section(objects)["eviction"] == policy
         assert sum(f"--eviction={policy} " in f"{command} " for command in commands(objects)) == 2

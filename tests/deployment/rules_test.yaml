@@ -319,6 +319,7 @@ tests:
       - {series: 'kvorum_commands_total{kvorum_cluster="a",node="1",protocol="http",command="get",outcome="ok"}', values: 0+800x30}
       - {series: 'kvorum_commands_total{kvorum_cluster="a",node="1",protocol="http",command="get",outcome="not-found"}', values: 0+150x30}
       - {series: 'kvorum_commands_total{kvorum_cluster="a",node="2",protocol="resp",command="set",outcome="no-leader"}', values: 0+50x30}
+      - {series: 'kvorum_command_errors_total{kvorum_cluster="a",node="2",protocol="resp",outcome="no-leader"}', values: 0+50x30}
     alert_rule_test:
       - alertname: KvorumErrors
         eval_time: 12m
@@ -336,6 +337,7 @@ tests:
       - {series: 'kvorum_commands_total{kvorum_cluster="a",node="1",protocol="http",command="get",outcome="ok"}', values: 0+500x30}
       - {series: 'kvorum_commands_total{kvorum_cluster="a",node="1",protocol="http",command="get",outcome="not-found"}', values: 0+500x30}
       - {series: 'kvorum_commands_total{kvorum_cluster="a",node="2",protocol="resp",command="set",outcome="no-leader"}', values: 0+0x30}
+      - {series: 'kvorum_command_errors_total{kvorum_cluster="a",node="2",protocol="resp",outcome="no-leader"}', values: 0+0x30}
     alert_rule_test:
       - alertname: KvorumErrors
         eval_time: 20m
@@ -346,6 +348,7 @@ tests:
       - {series: 'kvorum_commands_total{kvorum_cluster="a",node="1",protocol="http",command="get",outcome="ok"}', values: 0+0x30}
       - {series: 'kvorum_commands_total{kvorum_cluster="a",node="1",protocol="http",command="get",outcome="not-found"}', values: 0+0x30}
       - {series: 'kvorum_commands_total{kvorum_cluster="a",node="2",protocol="resp",command="set",outcome="no-leader"}', values: 0+0x30}
+      - {series: 'kvorum_command_errors_total{kvorum_cluster="a",node="2",protocol="resp",outcome="no-leader"}', values: 0+0x30}
     alert_rule_test:
       - alertname: KvorumErrors
         eval_time: 20m

@@ -156,6 +156,12 @@ class Scenario:
             self.first.send("GET", f"{key}-missing")
             self.first.send("POST", f"{key}/incr")
 
+    def expect_no_alert(self):
+        """A busy machine may have a slow or a full disk. Pending alerts count, so a false one shows at once."""
+        alerts = {alert["metric"]["alertname"] for alert in self.prometheus.query("ALERTS", self.now)}
+        if false := alerts - {"KvorumSlowDisk", "KvorumDiskNearlyFull"}:
+            fail(f"{self.state}: healthy nodes raise {false}")
+
     def expect_led(self, shard):
         view, running = self.view(shard), len(shard.running())
         view.expect_tiles(
@@ -201,6 +207,7 @@ class Scenario:
         events += [f"deriv({first.metric('kvorum_store_bytes')}[15m]) > 1"]
         self.reach("healthy", first.is_led() + events + ["kvorum_backup_last_success_timestamp_seconds"], work)
         view = self.expect_led(first)
+        self.expect_no_alert()
         view.expect("the green tiles lack", {"Maximum lag", "Last backup"} - view.titles("green".__eq__), set())
         view.expect_positive("Commands by protocol", "http")
         view.expect_positive("Client traffic", "http received")
@@ -225,6 +232,7 @@ class Scenario:
             view.expect_tiles({"Detached": Shown(0, "green"), "Plan failed": Shown(0, "green")})
             view.expect("Other shards", view.lines["Other shards"], {f"shard {1 - number}": ("Up", "green")})
             view.expect("Keys by shard", set(view.lines["Keys by shard"]), {"shard 0", "shard 1"})
+        self.expect_no_alert()
         # All clients use shard 0.
         view.expect_tiles({"Commands": Shown(0, "blue"), "Maximum lag": Shown("no other members", "blue")})
         view.expect_positive("Requests from other shards", "served")
@@ -326,6 +334,22 @@ def check_full_stores(directory, stack):
             view.expect("the blue tiles lack", {"Memory in use"} - view.titles("blue".__eq__), set())
 
 
+def check_single_node(directory, stack):
+    """Goal: a node without peers raises no alert, and the first burst of an error shows."""
+    directory.mkdir()
+    node = Shard(directory / "node", 1, {"peer.listen": "", "cluster.seeds": "", "store.max_keys": 100})
+    stack.callback(node.stop)
+    prometheus = Prometheus(directory, node.targets, {})
+    stack.callback(prometheus.stop)
+    eventually("Prometheus", prometheus.is_ready)
+    scenario = Scenario(prometheus, node, None)
+    scenario.reach("a single node", ['kvorum_node_info{name="", node!=""}', "count_over_time(kvorum_ready[1m]) > 2"])
+    scenario.expect_no_alert()
+    for n in range(110):
+        node.send("PUT", f"/v1/kv/{n}", b"v")
+    scenario.reach("a burst of errors", ["kvorum_cluster:kvorum_commands_failed:rate5m > 0"])
+
+
 def main():
     with tempfile.TemporaryDirectory() as scratch, contextlib.ExitStack() as stack:
         directory = pathlib.Path(scratch)
@@ -350,6 +374,8 @@ def main():
         check_schedules(directory / "schedules", stack)
         stack.close()
         check_full_stores(directory / "stores", stack)
+        stack.close()
+        check_single_node(directory / "single", stack)
     empty = {place for place, found in has_data.items() if not found}
     for place in sorted(empty - WITHOUT_DATA):
         fail(f"{place}: no data in any state")

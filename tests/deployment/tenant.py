@@ -44,16 +44,20 @@ def test_the_file_that_the_nodes_follow():
     """Goal: it has the values, and no change of it restarts a node."""
     store = {"maxBytes": "300MiB", "eviction": "allkeys-lfu", "redeliverPops": False, "announceCluster": True}
     limits = {"keep_keys": True, "max_bytes": 300 << 20, "max_keys": 0, "eviction": "lfu", "shards": 2}
+    limits["needs_stateful_set"] = True
     objects = sharded(2, store=store)
     assert followed(objects) == limits | {"redeliver_pops": False, "announce_cluster": True}
     assert followed(objects, "kvorum-shard-1") == limits
     allowed, off = (sharded(1, settingsJob=values) for values in ({"allowEviction": True}, {"enabled": False}))
-    assert followed(allowed)["keep_keys"] is False and followed(off) == {}
-    assert len({json.dumps(one["StatefulSet", "kvorum"]) for one in (objects, allowed, off, render(SOUND))}) == 1
+    assert followed(allowed)["keep_keys"] is False and followed(off) == {"paused": True}
+    for name in ("kvorum", "kvorum-shard-1"):
+        carried = objects["StatefulSet", name]["metadata"]["annotations"]["kvorum-settings"]
+        assert carried == objects["ConfigMap", name]["data"]["store.toml"]
+    assert len({json.dumps(one["StatefulSet", "kvorum"]["spec"]) for one in (objects, allowed, off, render(SOUND))}) == 1
     # The first upgrade after a restore changes the file.
     assert render(SOUND)["ConfigMap", "kvorum"] != render(SOUND, "--is-upgrade")["ConfigMap", "kvorum"]
     restore = SOUND | {"restore": {"enabled": True, "file": "latest", "volume": {"emptyDir": {}}}}
-    assert followed(render(restore)) == {} and "max_bytes" in followed(render(restore, "--is-upgrade"))
+    assert followed(render(restore)) == {"paused": True} and "max_bytes" in followed(render(restore, "--is-upgrade"))
 
 
 def test_all_pods_get_the_rules_of_a_namespace():
@@ -78,7 +82,7 @@ def test_all_pods_get_the_rules_of_a_namespace():
 
 
 def test_the_wait_of_a_rollout():
-    """Goal: it ends in time for a clean stop. Neither a hung node nor a sidecar gets the long grace period."""
+    """Goal: it ends in time for a clean stop. A hung node does not get the whole grace period."""
 
     def seconds(**values):
         objects = sharded(1, **values)
@@ -87,9 +91,29 @@ def test_the_wait_of_a_rollout():
         grace = objects["StatefulSet", "kvorum"]["spec"]["template"]["spec"]["terminationGracePeriodSeconds"]
         return int(wait), grace, node["livenessProbe"]["terminationGracePeriodSeconds"]
 
-    assert seconds() == (86370, 86400, 60)
-    assert seconds(terminationGracePeriodSeconds=60) == seconds(extraContainers=[{"name": "a"}]) == (30, 60, 60)
-    assert seconds(terminationGracePeriodSeconds=600, extraContainers=[{"name": "a"}]) == (570, 600, 60)
+    assert seconds() == seconds(extraContainers=[{"name": "a"}]) == (270, 300, 60)
+    assert seconds(terminationGracePeriodSeconds=60) == (30, 60, 60)
+    assert seconds(terminationGracePeriodSeconds=600) == (570, 600, 60)
+    assert seconds(lifecycle={"waitSeconds": 600}) == (600, 630, 630)
+
+
+def test_extra_variables_combine_with_those_of_the_chart():
+    """Goal: each name is there once, and each variable stands after those that it uses."""
+    host = {"name": "HOST_IP", "valueFrom": {"fieldRef": {"fieldPath": "status.hostIP"}}}
+    extra = [host, {"name": "COLLECTOR", "value": "$(HOST_IP):4317"}]
+    extra += [{"name": "OTEL_RESOURCE_ATTRIBUTES", "value": "pod=$(POD_NAME),release=$(KVORUM_DEPLOYMENT)"}]
+    variables = node_of(sharded(1, telemetry={"endpoint": "http://$(COLLECTOR)"}, extraEnv=extra))["env"]
+    names = [one["name"] for one in variables]
+    assert len(set(names)) == len(names) and all(one in variables for one in extra)
+    for at, one in enumerate(variables):
+        assert set(re.findall(r"\$\((\w+)\)", one.get("value", ""))) <= set(names[:at]), one
+
+
+def test_an_ingress_has_only_the_given_paths():
+    hosts = [{"host": "a", "paths": [{"path": "/v1/kv"}, {"path": "/v1/batch", "pathType": "Exact"}]}, {"host": "b"}]
+    rules = sharded(1, ingress={"enabled": True, "hosts": hosts})["Ingress", "kvorum"]["spec"]["rules"]
+    paths = [[(one["path"], one["pathType"]) for one in rule["http"]["paths"]] for rule in rules]
+    assert paths == [[("/v1/kv", "Prefix"), ("/v1/batch", "Exact")], [("/", "Prefix")]]
 
 
 def matches(selector, labels):

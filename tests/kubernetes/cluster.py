@@ -95,7 +95,8 @@ class Release:
         command = ["helm", *arguments, "--namespace", self.namespace, f"--timeout={2 * PATIENCE_S}s"]
         done = subprocess.run(command, input=json.dumps(self.values), capture_output=True, text=True)
         if done.returncode != 0:
-            raise RuntimeError(f"{' '.join(command)}: {done.stderr.strip()}")
+            raise RuntimeError(f"{' '.join(command)}: {done.stderr.strip()}\n{done.stdout.strip()}")
+        return done.stdout + done.stderr
 
     def kubectl(self, *arguments, **options):
         return kubectl("--namespace", self.namespace, *arguments, **options)
@@ -112,7 +113,7 @@ class Release:
         self.helm("rollback", self.name, "--wait")
 
     def test(self):
-        self.helm("test", self.name)
+        return self.helm("test", self.name)
 
     def uninstall(self):
         self.helm("uninstall", self.name)

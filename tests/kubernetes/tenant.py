@@ -89,7 +89,8 @@ def test_a_rollout_beside_a_pending_replacement(release, load, step):
         before = release.uids()
         release.upgrade(wait=False, podAnnotations={"changed": "yes"})
         eventually("the wait", lambda: "may not stop yet" in release.kubectl("logs", release.pod(2)))
-        # Longer than the grace period of the released chart.
+        eventually("its name", lambda: "it waits for the permission to stop" in release.run(1, "cluster", "status"))
+        # Longer than a stop without a leader takes.
         time.sleep(70)
         assert before.items() <= release.uids().items()
         release.lose_volume(0)
@@ -114,9 +115,8 @@ def test_a_reinstall_with_other_limits(release, load):
         if annotation == "first":
             release.upgrade(podAnnotations={"changed": annotation})
     if not isinstance(release, Applied):
-        with pytest.raises(RuntimeError, match="test-settings"):
+        with pytest.raises(RuntimeError, match="settingsJob.allowEviction"):
             release.test()
-        assert "settingsJob.allowEviction" in release.kubectl("logs", f"{release.name}-test-settings")
     release.kubectl("delete", "pod", "load")
     release.upgrade(settingsJob={"allowEviction": True})
     release.await_settings(eviction="lru", max_keys=5)

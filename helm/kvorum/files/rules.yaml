@@ -17,7 +17,7 @@ groups:
       # Commands that failed for a reason on the side of the cluster. A wrong request or a missing key is not one.
       - record: kvorum_cluster:kvorum_commands_failed:rate5m
         expr: >-
-          sum by (namespace, kvorum_cluster, shard) (rate(kvorum_commands_total{
+          sum by (namespace, kvorum_cluster, shard) (rate(kvorum_command_errors_total{
             outcome=~"internal|no-leader|out-of-disk|out-of-memory|overloaded|timeout-unknown-outcome|unavailable"
           }[5m]))
           or 0 * kvorum_cluster:kvorum_commands:rate5m
@@ -87,7 +87,7 @@ groups:
     rules:
       # Whoever loads this rule expects a cluster. The chart narrows the selector to the nodes of its release.
       - alert: KvorumClusterDown
-        expr: absent(kvorum_node_info{name!=""})
+        expr: absent(kvorum_node_info{node!=""})
         for: 2m
         labels: {severity: critical}
         annotations:

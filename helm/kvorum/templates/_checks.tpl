@@ -70,12 +70,26 @@
 {{- end -}}
 {{- if and $values.ingress.enabled (not $values.ingress.hosts) }}{{ fail "ingress.enabled: set ingress.hosts" }}{{ end -}}
 {{- if and $values.httpRoute.enabled (not $values.httpRoute.parentRefs) }}{{ fail "httpRoute.enabled: set httpRoute.parentRefs" }}{{ end -}}
+{{- include "kvorum.checkMonitoring" . -}}
 {{- include "kvorum.checkUrls" . -}}
 {{- include "kvorum.checkShards" . -}}
 {{- include "kvorum.checkOverrides" . -}}
 {{- include "kvorum.checkMemory" . -}}
 {{- include "kvorum.checkConfig" . -}}
 {{- include "kvorum.checkCredentials" . -}}
+{{- end -}}
+
+{{/* Refuses values that would have no effect. */}}
+{{- define "kvorum.checkMonitoring" -}}
+{{- if and (.Values.telemetry).metrics (not .Values.telemetry.endpoint) }}{{ fail "telemetry.metrics: set telemetry.endpoint" }}{{ end -}}
+{{- if and (.Values.dashboards.grafanaOperator).enabled (not .Values.dashboards.enabled) -}}
+{{- fail "dashboards.grafanaOperator.enabled: set dashboards.enabled=true" -}}
+{{- end -}}
+{{- range .Values.alerts.disabled | default list | compact -}}
+{{- if not (contains (printf "- alert: %s\n" .) ($.Files.Get "files/rules.yaml")) -}}
+{{- fail (printf "alerts.disabled: there is no alert %s; set a name from files/rules.yaml" .) -}}
+{{- end -}}
+{{- end -}}
 {{- end -}}
 
 {{- define "kvorum.checkShards" -}}
@@ -133,7 +147,7 @@ WARNING: persistence.size is {{ .Values.persistence.size }}, but a full node tak
 {{- end -}}
 
 {{/*
-Refuses an override without a matching object, because it would have no effect. `keepKeysJob` and `settingsJob` have none either,
+Refuses an override without a matching object, because it would have no effect. `keepKeysJob`, `settingsJob` and `settingsTest` have none either,
 but the values of a release of chart 0.6.0 may name them.
 */}}
 {{- define "kvorum.checkOverrides" -}}

@@ -129,8 +129,12 @@ max_value_bytes: {{ include "kvorum.bytes" . }}
 {{/* A cluster that restores from a URL keeps the limits of its backup until this text changes, so the first upgrade changes it. */}}
 {{- define "kvorum.settingsFile" -}}
 # Rendered for an {{ .Release.IsInstall | ternary "install" "upgrade" }}.
+{{- $isNew := not (include "kvorum.hasEvictingImage" .) }}
 {{- if include "kvorum.followsSettings" . }}
 keep_keys = {{ not .Values.settingsJob.allowEviction }}
+{{- if and $isNew .Values.scaling.leave }}
+needs_stateful_set = true
+{{- end }}
 {{- if include "kvorum.rebalances" . }}
 shards = {{ include "kvorum.shards" . }}
 {{- end }}
@@ -142,8 +146,10 @@ shards = {{ include "kvorum.shards" . }}
 {{ $name }} = {{ $value }}
 {{- end }}
 {{- end }}
+{{- else if $isNew }}
+paused = true
 {{- end }}
-{{- end -}}
+{{ end -}}
 
 {{/* `yes`, `no`, or nothing if the value is unset. */}}
 {{- define "kvorum.yesOrNo" -}}

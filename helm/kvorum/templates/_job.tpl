@@ -52,18 +52,20 @@ resources: {{ hasKey . "resources" | ternary dict $small | merge $resources | to
 {{/*
 A pod that logs in and runs commands in order: the image has no shell. Only the login sees the password, and the `steps` get a
 token with its `rights`, by default those of an admin. Takes the `root`, the `component` and the `restartPolicy`; and optionally the
-`url` and the `ttl` of the login, further `volumes`, and `containers` that run last.
+`ttl` of the login, further `volumes`, and `containers` that run last. With `ownLogin`, the only step logs in by itself.
 */}}
 {{- define "kvorum.clientPod" -}}
 {{- $root := .root -}}
 {{- $steps := .steps -}}
 {{- $volumes := .volumes | default list -}}
 {{- if include "kvorum.logsIn" $root -}}
-{{- $urls := compact (list .url) -}}
+{{- $urls := list -}}
 {{- range $steps }}{{ $urls = append $urls .url }}{{ end -}}
-{{- $args := list "login" (print "--name=" $root.Values.auth.adminName) "--password-file=/secrets/admin/password" (print "--ttl=" (.ttl | default "1h")) -}}
+{{- $args := list (print "--name=" $root.Values.auth.adminName) "--password-file=/secrets/admin/password" (print "--ttl=" (.ttl | default "1h")) -}}
 {{- $mount := dict "name" "admin-password" "mountPath" "/secrets/admin" "readOnly" true -}}
-{{- $steps = prepend $steps (dict "name" "login" "url" (uniq $urls | join ",") "args" (concat $args (.rights | default (list "--role=admin"))) "mounts" (list $mount)) -}}
+{{- $login := .ownLogin | empty | ternary (dict "name" "login" "url" (uniq $urls | join ",") "args" (list "login")) (first $steps) -}}
+{{- $_ := set (set $login "args" (concat $login.args $args (.rights | default (list "--role=admin")))) "mounts" (list $mount) -}}
+{{- if not .ownLogin }}{{ $steps = prepend $steps $login }}{{ end -}}
 {{- $password := include "kvorum.credentialVolume" (list $root "admin" "password") | fromJson -}}
 {{- $volumes = concat $volumes (list (dict "name" "token" "emptyDir" (dict "medium" "Memory" "sizeLimit" "1Mi")) (dict "name" "admin-password" "secret" $password)) -}}
 {{- end -}}

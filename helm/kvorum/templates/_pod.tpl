@@ -58,11 +58,11 @@ securityContext: {{ toJson . }}
 {{- end -}}
 
 {{/*
-A node waits for most of this time while its stop would cost the quorum. A sidecar that ignores SIGTERM would delay every stop
-for as long.
+A node waits for most of this time while its stop would cost the quorum. It must stay short: some autoscalers ignore the disruption
+budget of a pod with a long period, and replace the pod of a dead machine only after it.
 */}}
 {{- define "kvorum.gracePeriod" -}}
-{{- .Values.terminationGracePeriodSeconds | default (empty .Values.extraContainers | ternary 86400 60) | int -}}
+{{- .Values.terminationGracePeriodSeconds | default (add .Values.lifecycle.waitSeconds .Values.lifecycle.deadlineSeconds 5 | max 300) | int -}}
 {{- end -}}
 
 {{/* A StatefulSet of nodes. Takes the root, and the `pool`, the `replicas` and the `resources` of the set. */}}
@@ -84,6 +84,8 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ .name }}
+  {{- /* Kubernetes may accept the ConfigMap of a release and reject this object. The nodes evict only for a file that it carries. */}}
+  annotations: {kvorum-settings: {{ include "kvorum.settingsFile" $root | toJson }}}
 spec:
   {{- if ne (toString .replicas) "auto" }}
   replicas: {{ .replicas }}
@@ -93,6 +95,8 @@ spec:
   podManagementPolicy: Parallel
   updateStrategy:
     type: RollingUpdate
+    # Without this, a pod that is deleted during a rollout may return with the old template.
+    rollingUpdate: {partition: 0}
   selector:
     matchLabels: {{ toJson $labels }}
   template:
@@ -118,46 +122,7 @@ spec:
         - name: kvorum
           {{- include "kvorum.anyContainer" $root | nindent 10 }}
           args: [serve]
-          env:
-            - name: POD_NAME
-              valueFrom: {fieldRef: {fieldPath: metadata.name}}
-            - {name: KVORUM_CONFIG, value: /etc/kvorum/kvorum.toml}
-            - {name: KVORUM_PEER__ADVERTISE, value: "$(POD_NAME).{{ include "kvorum.peerDomain" $root }}:7000"}
-            - {name: KVORUM_SETTINGS_FILE, value: /etc/kvorum/{{ include "kvorum.settingsKey" $root }}}
-            - {name: KVORUM_FOLLOW_ADMIN_PASSWORD, value: "{{ $hasAdmin | empty | not }}"}
-            - {name: KVORUM_QUORUM_WAIT_S, value: "{{ sub $grace $stopSeconds | max 0 }}"}
-            - {name: KVORUM_DEPLOYMENT, value: {{ include "kvorum.deployment" $root }}}
-            - {name: KVORUM_MACHINE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
-            {{- /* These only seed a new cluster, so they come from the ConfigMap, where a change restarts no node. */}}
-            {{- range list "eviction-rules" "redeliver-prefixes" "redeliver-pops" "announce-cluster" }}
-            - name: KVORUM_{{ snakecase . | upper }}
-              valueFrom: {configMapKeyRef: {name: {{ include "kvorum.shardName" $root }}, key: {{ . }}, optional: true}}
-            {{- end }}
-            {{- include "kvorum.undoCommandVariable" $root | nindent 12 }}
-            {{- include "kvorum.undoWindow" $root | nindent 12 }}
-            {{- include "kvorum.bucketVariables" $root | nindent 12 }}
-            {{- if $hasUsers }}
-            - {name: KVORUM_USERS_DIR, value: /secrets/users}
-            {{- end }}
-            {{- with $root.Values.http.allowedOrigins | default list | compact }}
-            - {name: KVORUM_ALLOWED_ORIGINS, value: {{ join "," . | quote }}}
-            {{- end }}
-            {{- with $root.Values.resp.sentinelMaster }}
-            - {name: KVORUM_SENTINEL_MASTER, value: {{ quote . }}}
-            {{- end }}
-            {{- with $root.Values.resp.advertise }}
-            - {name: KVORUM_RESP__ADVERTISE, value: {{ quote . }}}
-            {{- end }}
-            {{- with $root.Values.resp.clusterAdvertise }}
-            - {name: KVORUM_RESP__CLUSTER_ADVERTISE, value: {{ quote . }}}
-            {{- end }}
-            {{- if eq .pool "replicas" }}
-            - {name: KVORUM_CLUSTER__ROLE, value: learner}
-            {{- end }}
-            {{- include "kvorum.telemetry" $root | nindent 12 }}
-            {{- with $root.Values.extraEnv }}
-            {{- toYaml . | nindent 12 }}
-            {{- end }}
+          env: {{ include "kvorum.variables" (dict "root" $root "pool" .pool "hasAdmin" $hasAdmin "hasUsers" $hasUsers "quorumWait" (sub $grace $stopSeconds | max 0)) }}
           {{- with include "kvorum.variableSources" $root | fromJsonArray }}
           envFrom: {{ toJson . }}
           {{- end }}
@@ -294,24 +259,6 @@ spec:
 {{- $constraints = append $constraints (dict "maxSkew" 1 "topologyKey" "topology.kubernetes.io/zone" "whenUnsatisfiable" $unsatisfiable "labelSelector" $selector) -}}
 {{- end -}}
 {{- toJson $constraints -}}
-{{- end -}}
-
-{{/* Variables of OpenTelemetry, which Kvorum heeds as other programs do. */}}
-{{- define "kvorum.telemetry" -}}
-{{- with .Values.telemetry -}}
-{{- if .endpoint -}}
-- {name: OTEL_EXPORTER_OTLP_ENDPOINT, value: {{ .endpoint | quote }}}
-- {name: OTEL_EXPORTER_OTLP_PROTOCOL, value: {{ .protocol }}}
-- {name: OTEL_TRACES_SAMPLER, value: parentbased_traceidratio}
-- {name: OTEL_TRACES_SAMPLER_ARG, value: {{ .sampleRatio | quote }}}
-- {name: OTEL_METRICS_EXPORTER, value: {{ .metrics | ternary "otlp" "none" }}}
-{{- /* A rate needs several samples in Grafana's window of a minute. */}}
-{{- if and .metrics (not (contains "OTEL_METRIC_EXPORT_INTERVAL" (toJson $.Values.extraEnv))) }}
-- {name: OTEL_METRIC_EXPORT_INTERVAL, value: "15000"}
-{{- end }}
-- {name: OTEL_RESOURCE_ATTRIBUTES, value: "k8s.namespace.name={{ $.Release.Namespace }},k8s.pod.name=$(POD_NAME)"}
-{{- end -}}
-{{- end -}}
 {{- end -}}
 
 {{/* Whether the nodes need the API server, and with it a token. */}}

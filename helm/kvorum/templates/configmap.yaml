@@ -7,7 +7,7 @@ metadata:
   name: {{ include "kvorum.shardName" . }}
 data:
   kvorum.toml: {{ include "kvorum.toml" . | trim | printf "%s\n" | toJson }}
-  {{ include "kvorum.settingsKey" . }}: {{ include "kvorum.settingsFile" . | printf "%s\n" | toJson }}
+  {{ include "kvorum.settingsKey" . }}: {{ include "kvorum.settingsFile" . | toJson }}
   {{- include "kvorum.restoreKeys" . | nindent 2 }}
   {{- /* A further shard copies these from shard 0. */}}
   {{- if not .Shard }}

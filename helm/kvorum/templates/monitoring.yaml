@@ -14,7 +14,9 @@
 {{- end }}
 
 {{- define "kvorum.monitor" }}
-{{- if include "kvorum.wantsMonitoring" (list . .Values.metrics.enabled .Values.metrics.kind) }}
+{{- /* A Prometheus that gets a metric by both ways counts it twice. */}}
+{{- $isPushed := and (.Values.telemetry).metrics (eq (toString .Values.metrics.enabled) "auto") }}
+{{- if and (not $isPushed) (include "kvorum.wantsMonitoring" (list . .Values.metrics.enabled .Values.metrics.kind)) }}
 {{- $endpoint := dict "port" "ops" "path" "/metrics" "interval" .Values.metrics.interval }}
 apiVersion: monitoring.coreos.com/v1
 kind: {{ .Values.metrics.kind }}
@@ -64,6 +66,8 @@ other releases say nothing about one that was uninstalled.
 {{- $_ := merge .labels (dict "namespace" $.Release.Namespace "deployment" $own) }}
 {{- else if .alert }}
 {{- $_ := set $rule "expr" (printf "(%s) unless on (kvorum_cluster) %s" .expr $foreign) }}
+{{- /* A pushed metric has no namespace, and Alertmanager routes by it. */}}
+{{- $_ := set .labels "namespace" (printf "{{ or $labels.namespace %q }}" $.Release.Namespace) }}
 {{- $_ := set .annotations "summary" (print $name "{{ .Labels.deployment }}: {{ end }}" .annotations.summary) }}
 {{- end }}
 {{- if .alert }}

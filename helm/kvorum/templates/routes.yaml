@@ -24,12 +24,14 @@ spec:
     - host: {{ .host | quote }}
       http:
         paths:
-          - path: {{ .path | default $.Values.http.basePath | default "/" }}
+          {{- range .paths | default (list .) }}
+          - path: {{ .path | default $.Values.http.basePath | default "/" | quote }}
             pathType: {{ .pathType | default "Prefix" }}
             backend:
               service:
                 name: {{ include "kvorum.fullname" $ }}
                 port: {name: http}
+          {{- end }}
     {{- end }}
 {{- end }}
 {{- end }}

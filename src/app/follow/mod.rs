@@ -6,6 +6,7 @@
 
 mod files;
 mod password;
+mod reverts;
 mod settings;
 mod users;
 

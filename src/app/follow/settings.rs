@@ -1,15 +1,20 @@
 //! [`FollowedSettings`]: applies the settings that have changed in `cluster.settings_file`.
 //!
-//! A changed setting waits, and is reported, in three cases:
+//! A changed setting waits, and is reported, in four cases:
 //!
 //! * The node is new, and its cluster has other settings: those of a backup or of an admin. They stay until the file changes.
 //! * The file has `keep_keys`, the change costs keys, and it may belong to a reinstall. It is known not to if the node has
 //!   applied the limits of this file before, in this process or under the same StatefulSet.
 //! * The change costs keys that are about to move to further shards.
+//! * The change costs keys, and the StatefulSet does not carry this file. Kubernetes has rejected the release then.
+//!
+//! A pod that is stopping gets no new files. So its node takes the settings from the StatefulSet before it stops, and a store
+//! shrinks before its container does.
 
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use super::reverts;
 use crate::app::due_flags::{Record, has_changed, record as record_of, split_due};
 use crate::app::open::Opened;
 use crate::app::retry::{await_quorum, settle_briefly};
@@ -19,7 +24,7 @@ use crate::disk::Real;
 use crate::kubernetes::{ApiServer, Pod};
 use crate::model::{Assignment, Policy, Principal, SETTINGS, SettingsChange, Storage, sha1_hex};
 use crate::raft::Node;
-use crate::service::Kv;
+use crate::service::{FollowedFile, Kv};
 
 /// The key of the record for the checksum of the file that a new node has found.
 const FIRST_FILE: &str = "first-file";
@@ -42,34 +47,67 @@ pub(super) struct FollowedSettings {
     is_applied: bool,
     /// Whether the next contents are the first of a node that has joined or restored a cluster.
     is_first_file: bool,
+    /// Whether they are those with which this node has created its cluster. Such settings have no earlier value.
+    is_founding_file: bool,
     /// Whether a change is known to be no part of a reinstall.
     is_upgrade: bool,
     api: Option<(ApiServer, Pod)>,
     stateful_set: Option<String>,
+    /// The contents that the next pod gets, once this one has asked to stop.
+    next_contents: Option<Vec<u8>>,
 }
 
 impl FollowedSettings {
     pub(super) fn new(opened: &Opened) -> Option<FollowedSettings> {
         let path = opened.setup.config.cluster.settings_file.clone()?;
         let is_empty = opened.is_founder() && opened.node.store_status().keys == 0;
+        let api = api_server(&opened.setup.config);
+        opened.node.peers().hold_stop(api.is_some());
         Some(FollowedSettings {
             node: opened.node.clone(),
             path,
             contents: None,
             is_applied: false,
             is_first_file: opened.is_new && !is_empty,
+            is_founding_file: opened.is_new && is_empty,
             is_upgrade: opened.is_founder(),
-            api: api_server(&opened.setup.config),
+            api,
             stateful_set: None,
+            next_contents: None,
         })
     }
 
     pub(super) async fn apply(&mut self, kv: &Kv, record: &mut Record) -> Result<(), String> {
-        let mut contents = read(&self.path).await?;
+        let prepares_stop = self.node.peers().has_asked_to_stop() && self.node.peers().is_stop_held();
+        if prepares_stop {
+            self.next_contents = self.carried_contents().await.ok();
+        }
+        let applied = self.apply_contents(kv, record).await;
+        if prepares_stop {
+            self.node.peers().hold_stop(false);
+        }
+        applied
+    }
+
+    async fn read(&self) -> Result<Vec<u8>, String> {
+        match &self.next_contents {
+            Some(contents) => Ok(contents.clone()),
+            None => read(&self.path).await,
+        }
+    }
+
+    /// The settings file of the release that Kubernetes has accepted.
+    async fn carried_contents(&self) -> Result<Vec<u8>, String> {
+        let (api, pod) = self.api.as_ref().ok_or("this node does not read its StatefulSet")?;
+        api.settings_file(pod).await.map(String::into_bytes)
+    }
+
+    async fn apply_contents(&mut self, kv: &Kv, record: &mut Record) -> Result<(), String> {
+        let mut contents = self.read().await?;
         if self.contents.as_ref() != Some(&contents) {
             await_quorum(kv).await?;
             // The file may have changed during the wait.
-            contents = read(&self.path).await?;
+            contents = self.read().await?;
         } else if self.is_applied {
             return Ok(());
         }
@@ -81,7 +119,15 @@ impl FollowedSettings {
             record.insert(FIRST_FILE.to_owned(), checksum.clone());
         }
         record.retain(|key, value| key != FIRST_FILE || *value == checksum);
-        self.apply_file(kv, record, &file?).await?;
+        let applied = match &file {
+            Ok(file) => self.apply_file(kv, record, file).await,
+            Err(error) => Err(error.clone()),
+        };
+        self.is_founding_file = false;
+        let is_kept_on_purpose = file.is_ok() && record.contains_key(FIRST_FILE);
+        let error = applied.clone().err().filter(|_| !is_kept_on_purpose);
+        kv.settings.note_file(FollowedFile { sha1: checksum, error });
+        applied?;
         record.remove(FIRST_FILE);
         self.is_applied = true;
         Ok(())
@@ -107,6 +153,9 @@ impl FollowedSettings {
         }
         for part in others.chunks(1) {
             errors.extend(self.apply_part(kv, record, file, part).await.err());
+        }
+        if !file.is_paused {
+            errors.extend(self.revert(kv, record, file).await.err());
         }
         if errors.is_empty() { Ok(()) } else { Err(errors.join("; ")) }
     }
@@ -142,23 +191,47 @@ impl FollowedSettings {
         let (same, new): (Vec<_>, Vec<_>) =
             part.iter().cloned().partition(|one| is_in_force(kv, &self.node, file, one));
         record.extend(record_of(same.iter()));
+        reverts::note_values(record, &same);
+        let changed = reverts::with_effects(&new);
+        let old = Vec::from_iter(changed.iter().map(|(setting, _)| (*setting, kv.settings.value(setting))));
+        self.store(kv, record, file, &new).await?;
+        if !self.is_founding_file {
+            reverts::note_changes(record, &old, &changed);
+        }
+        record.extend(record_of(new.iter()));
+        Ok(())
+    }
+
+    async fn revert(&self, kv: &Kv, record: &mut Record, file: &SettingsFile) -> Result<(), String> {
+        let earlier = reverts::due(record, file, |setting| kv.settings.value(setting));
+        self.store(kv, record, file, &earlier).await?;
+        earlier.iter().for_each(|(setting, _)| reverts::forget(record, setting));
+        Ok(())
+    }
+
+    async fn store(
+        &self,
+        kv: &Kv,
+        record: &Record,
+        file: &SettingsFile,
+        new: &[Assignment],
+    ) -> Result<(), String> {
         if new.is_empty() {
             return Ok(());
         }
         let names = Vec::from_iter(new.iter().map(|(setting, value)| format!("{}={value}", setting.label())));
         let names = names.join(" ");
         let caller = Principal::Node.into();
-        let stored = match self.reason_to_wait(kv, record, file, &new) {
+        let stored = match self.reason_to_wait(kv, record, file, new).await {
             Some(reason) => Err(reason),
-            None => settle_briefly(|| kv.settings.change(&caller, new.clone())).await,
+            None => settle_briefly(|| kv.settings.change(&caller, new.to_vec())).await,
         };
         stored.map_err(|reason| format!("{names}: {reason}"))?;
         tracing::info!(settings = names, "the cluster has the changes of the settings file");
-        record.extend(record_of(new.iter()));
         Ok(())
     }
 
-    fn reason_to_wait(
+    async fn reason_to_wait(
         &self,
         kv: &Kv,
         record: &Record,
@@ -173,6 +246,19 @@ impl FollowedSettings {
         let loss = kv.settings.loss(new)?;
         if file.keep_keys && !self.is_upgrade {
             return Some(format!("{loss}: {KEEP_KEYS_ADVICE}"));
+        }
+        if file.needs_stateful_set {
+            let obstacle = match self.carried_contents().await {
+                Ok(carried) if Some(&carried) == self.contents.as_ref() => None,
+                Ok(_) => Some(
+                    "the StatefulSet has other settings, as after a release that Kubernetes has rejected"
+                        .to_owned(),
+                ),
+                Err(error) => Some(error),
+            };
+            if let Some(obstacle) = obstacle {
+                return Some(format!("{loss}: it waits for the StatefulSet of its release: {obstacle}"));
+            }
         }
         (!is_spread(&self.node, file.shards))
             .then(|| format!("{loss}: it waits for the rebalance to {} shards", file.shards))

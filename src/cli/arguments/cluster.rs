@@ -6,6 +6,7 @@ use clap::builder::{
 use clap::{Arg, ArgMatches, Args, Command, FromArgMatches, Subcommand, value_parser};
 use serde_json::{Map, Value};
 
+use super::accounts::Login;
 use super::home::Home;
 use super::server::Server;
 use crate::config::Size;
@@ -92,22 +93,57 @@ pub(crate) enum Lifecycle {
     /// Wait until the node can stop without the cluster losing quorum
     ///
     /// Orchestrators run this before they stop a node. It uses the socket in the data directory and needs no URL or login.
-    PreStop {
-        /// Stop waiting after this many seconds (lifecycle.wait_s)
-        #[arg(long, value_name = "S")]
-        wait_s: Option<u64>,
-        /// Wait up to this many seconds instead, as long as the leader rejects the stop
-        #[arg(long, env = "KVORUM_QUORUM_WAIT_S", value_name = "S", default_value_t = 0)]
-        quorum_wait_s: u64,
-        /// Use this URL instead of the socket in the data directory
-        #[arg(long, env = "KVORUM_URL", value_name = "URL")]
-        url: Option<String>,
-        #[command(flatten)]
-        home: Home,
-        /// Print output as JSON
-        #[arg(long)]
-        json: bool,
-    },
+    PreStop(PreStop),
+    /// Test a cluster after its deployment
+    ///
+    /// Writes a key on one node, reads it on another, and deletes it through --url. Then it checks the settings of each shard.
+    /// With --name, it logs in first.
+    Test(Box<DeploymentTest>),
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct PreStop {
+    /// Stop waiting after this many seconds (lifecycle.wait_s)
+    #[arg(long, value_name = "S")]
+    pub(crate) wait_s: Option<u64>,
+    /// Wait up to this many seconds instead, as long as the leader rejects the stop
+    #[arg(long, env = "KVORUM_QUORUM_WAIT_S", value_name = "S", default_value_t = 0)]
+    pub(crate) quorum_wait_s: u64,
+    /// Use this URL instead of the socket in the data directory
+    #[arg(long, env = "KVORUM_URL", value_name = "URL")]
+    pub(crate) url: Option<String>,
+    #[command(flatten)]
+    pub(crate) home: Home,
+    /// Print output as JSON
+    #[arg(long)]
+    pub(crate) json: bool,
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct DeploymentTest {
+    /// Key to write and delete
+    #[arg(value_name = "KEY")]
+    pub(crate) test_key: String,
+    /// URL of the node that writes the key
+    #[arg(long, value_name = "URL")]
+    pub(crate) write_at: String,
+    /// URL of the node that reads the key
+    #[arg(long, value_name = "URL")]
+    pub(crate) read_at: String,
+    /// SHA-1 of the settings file of a shard, and the shard's URL; can be repeated
+    #[arg(long, value_name = "SHA1=URL", value_parser = shard_file)]
+    pub(crate) shard: Vec<(String, String)>,
+    /// Wait this many seconds for a changed settings file or password to reach the nodes
+    #[arg(long, value_name = "S", default_value_t = 150)]
+    pub(crate) wait_s: u64,
+    #[command(flatten)]
+    pub(crate) login: Login,
+    #[command(flatten, next_help_heading = "Expected settings")]
+    pub(crate) settings: SettingFlags,
+}
+
+fn shard_file(text: &str) -> Result<(String, String), &'static str> {
+    text.split_once('=').map(|(sha1, url)| (sha1.to_owned(), url.to_owned())).ok_or("expected SHA1=URL")
 }
 
 /// A flag for each named row of the table of settings. The values are those of the HTTP API.

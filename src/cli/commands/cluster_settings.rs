@@ -10,7 +10,7 @@ use crate::cli::terminal::output;
 use crate::model::{Policy, StoreLimits};
 use crate::raft::NOT_APPLIED;
 
-const PATH: &str = "/v1/cluster/settings";
+pub(super) const PATH: &str = "/v1/cluster/settings";
 
 pub(super) fn run(arguments: &ClusterSettings) -> Result<Exit, Failure> {
     let ClusterSettings { change, keep_keys, check, server } = arguments;
@@ -44,17 +44,21 @@ pub(super) fn run(arguments: &ClusterSettings) -> Result<Exit, Failure> {
 
 /// Fails unless the cluster has the `wanted` settings, and all its members have applied their files.
 fn expect_settings(now: &Value, wanted: &Map<String, Value>, cluster: &Value) -> Result<(), Failure> {
+    let warnings = member_warnings(cluster).filter(|warning| warning.contains(NOT_APPLIED));
+    let faults = Vec::from_iter(differences(now, wanted).chain(warnings));
+    if faults.is_empty() { Ok(()) } else { Err(Failure::new(Exit::Precondition, faults.join("\n"))) }
+}
+
+/// A sentence for each of the `wanted` settings that the cluster does not have `now`.
+pub(super) fn differences(now: &Value, wanted: &Map<String, Value>) -> impl Iterator<Item = String> {
     let is_same = |name: &str, value: &Value| match policy(value) {
         Some(chosen) if name == "eviction" => policy(&now[name]) == Some(chosen),
         _ => now[name] == *value,
     };
-    let differences = wanted
+    wanted
         .iter()
-        .filter(|(name, value)| !is_same(name, value))
-        .map(|(name, value)| format!("the cluster has {name} {}, not {}", text(&now[name]), text(value)));
-    let warnings = member_warnings(cluster).filter(|warning| warning.contains(NOT_APPLIED));
-    let faults = Vec::from_iter(differences.chain(warnings));
-    if faults.is_empty() { Ok(()) } else { Err(Failure::new(Exit::Precondition, faults.join("\n"))) }
+        .filter(move |(name, value)| !is_same(name, value))
+        .map(|(name, value)| format!("the cluster has {name} {}, not {}", text(&now[name]), text(value)))
 }
 
 fn policy(value: &Value) -> Option<Policy> {

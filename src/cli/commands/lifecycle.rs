@@ -9,7 +9,7 @@ use std::time::Duration;
 use serde_json::json;
 
 use super::settings::loaded;
-use crate::cli::arguments::cluster::Lifecycle;
+use crate::cli::arguments::cluster::PreStop;
 use crate::cli::arguments::home::Settings;
 use crate::cli::arguments::server::{Server, Tls};
 use crate::cli::client::exchange::{Answer, Call};
@@ -63,8 +63,8 @@ enum Way {
 }
 
 /// Waits for the permission to stop, or leaves the cluster if scaling takes this node away.
-pub(crate) fn pre_stop(command: &Lifecycle) -> Result<Exit, Failure> {
-    let Lifecycle::PreStop { wait_s, quorum_wait_s, url, home, json } = command;
+pub(crate) fn pre_stop(command: &PreStop) -> Result<Exit, Failure> {
+    let PreStop { wait_s, quorum_wait_s, url, home, json } = command;
     let config = match (wait_s, url) {
         (Some(_), Some(_)) => None,
         // The file may be wrong, or for a newer version. The node needs its permission all the same, so the environment

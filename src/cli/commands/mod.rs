@@ -8,6 +8,7 @@ pub(super) mod certificates;
 pub(super) mod cluster;
 mod cluster_settings;
 pub(super) mod command;
+pub(super) mod deployment_test;
 mod download;
 pub(super) mod evict;
 pub(super) mod export;

@@ -40,7 +40,15 @@ impl Cluster {
         let redis_address = kv.members.redis_address(view.node.node).filter(|address| !address.is_empty());
         let shards = kv.resharding.several_shards();
         let backup_at = kv.backups.scheduled().and_then(|status| status.current_at).map(|at| at.0);
-        let body = ClusterBody::new(view, &latencies, shards, redis_address, kv.backups.failure(), backup_at);
+        let body = ClusterBody::new(
+            view,
+            &latencies,
+            shards,
+            redis_address,
+            kv.backups.failure(),
+            backup_at,
+            kv.settings.file(),
+        );
         Ok(Encoded(coding, body))
     }
 

@@ -8,7 +8,7 @@ use super::shards::ShardTotals;
 use crate::http::codec::{Parameter, Refusal, number};
 use crate::model::NodeId;
 use crate::model::limits::MAX_DEADLINE_MS;
-use crate::service::{ClusterView, Latencies, Latency, MemberState, MemberStatus, ShardsView};
+use crate::service::{ClusterView, FollowedFile, Latencies, Latency, MemberState, MemberStatus, ShardsView};
 
 /// Where the paths of single members begin.
 const MEMBERS: &str = "/v1/cluster/members/";
@@ -64,6 +64,19 @@ pub(crate) struct ClusterBody {
     /// Time at which the newest scheduled backup was last current, in Unix milliseconds. Absent if this node knows none.
     #[oai(skip_serializing_if_is_none)]
     backup_current_at: Option<u64>,
+    /// The `cluster.settings_file` that the responding node has last read. Absent without one.
+    #[oai(skip_serializing_if_is_none)]
+    settings_file: Option<SettingsFileState>,
+}
+
+/// State of a settings file that a node follows.
+#[derive(Debug, Object)]
+#[oai(skip_serializing_if_is_none)]
+struct SettingsFileState {
+    /// SHA-1 of the file, in hexadecimal.
+    sha1: String,
+    /// Reason why the node has not applied the file. Absent if it has, or if a restored cluster keeps its settings on purpose.
+    error: Option<String>,
 }
 
 /// Hash of the replicated state at a log index.
@@ -131,6 +144,7 @@ impl ClusterBody {
         redis_address: Option<String>,
         backup_failure: Option<String>,
         backup_current_at: Option<u64>,
+        settings_file: Option<FollowedFile>,
     ) -> ClusterBody {
         let outage = view.outage(|node| format!("member {node}"));
         let ClusterView { node, cluster } = view;
@@ -161,6 +175,8 @@ impl ClusterBody {
             shards: shards.map(ShardTotals::from),
             backup_failure,
             backup_current_at,
+            settings_file: settings_file
+                .map(|FollowedFile { sha1, error }| SettingsFileState { sha1, error }),
         }
     }
 }

@@ -19,6 +19,8 @@ const MAX_ROUND_TRIP_MS: u64 = 400;
 /// The reason why a member that responds stores no entries.
 pub(super) const HUNG_DISK: &str = "its disk hangs";
 
+const WAITS_TO_STOP: &str = "it waits for the permission to stop: its log has the reason";
+
 const FOREIGN_FILES: &str = "it has files of Redis that the cluster has not loaded: see its log";
 
 /// The start of the warning about a setting or a password that a member has not applied.
@@ -47,6 +49,7 @@ impl Members {
             warning: joined([
                 latency.warning,
                 files,
+                member.waits_to_stop.then(|| WAITS_TO_STOP.to_owned()),
                 self.check_memory(member),
                 check_clock(member.clock_offset_ms),
                 member.unapplied.as_ref().map(|reason| format!("{NOT_APPLIED}{reason}")),

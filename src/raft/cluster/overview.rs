@@ -139,6 +139,7 @@ impl Members {
                 version: report.as_ref().and_then(|report| report.version.clone()),
                 resident_bytes: report.as_ref().and_then(|report| report.resident_bytes),
                 clock_offset_ms: report.as_ref().map_or(0, |report| report.clock_offset_ms),
+                waits_to_stop: report.as_ref().is_some_and(|report| report.asks_to_stop && !report.may_stop),
                 unapplied: report.and_then(|report| report.unapplied),
             }
         });

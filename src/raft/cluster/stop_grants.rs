@@ -13,6 +13,10 @@ pub(crate) struct StopRequest {
     pub(crate) has_asked: AtomicBool,
     /// The leader has granted it.
     pub(crate) is_granted: AtomicBool,
+    /// The node has work to do before it asks the leader.
+    pub(crate) is_held: AtomicBool,
+    /// The size of the store at the last request.
+    pub(crate) store_bytes: Mutex<Option<u64>>,
     /// The last rejection in the log.
     pub(crate) logged_rejection: Mutex<String>,
 }

@@ -14,6 +14,7 @@ use crate::raft::peer::{Secret, Tls};
 use crate::raft::types::GROUP;
 use crate::raft::types::{decode_membership, from_wal};
 use crate::raft::{OpenError, Options, PeerConfig, Restore};
+use crate::sizing::resident_store_bytes;
 use crate::snapshot::{self, Folder, Found, Loaded};
 use crate::store::Store;
 use crate::wal::{self, Survey, Wal};
@@ -102,6 +103,7 @@ pub(crate) fn recover_node(
     let survey = Survey::of(disk.as_ref(), &directory.wal(), &identity).map_err(OpenError::from)?;
     directory.check_one_log(&survey, &identity)?;
     let log = survey.state(GROUP.0);
+    announce_oversized_snapshot(options, &folder);
     let (loaded, damaged) = load_snapshot(&folder, identity.cluster, &log)?;
     let stand_in = if loaded.is_some() { "an older one" } else { "the log" };
     for error in &damaged {
@@ -144,6 +146,22 @@ pub(crate) fn recover_node(
     }
     let log = GroupLog::new(&wal, GROUP);
     Ok(Recovered { directory, lock, wal, log, folder, recovery })
+}
+
+/// The kernel gives no reason when it kills a process for its memory. The size is an estimate, so the start goes on.
+fn announce_oversized_snapshot(options: &Options, folder: &Folder) {
+    if let Some(container_bytes) = options.sizing().container_bytes
+        && let Some(newest) = folder.list().unwrap_or_default().first()
+        && let Ok(header) = snapshot::header(options.disk.as_ref(), &newest.path)
+        && resident_store_bytes(header.globals.bytes) > container_bytes
+    {
+        tracing::error!(
+            needed_mib = resident_store_bytes(header.globals.bytes) >> 20,
+            container_mib = container_bytes >> 20,
+            "the snapshot does not fit into this container, which will probably be killed: raise its memory limit, and lower \
+             it again only after the store has shrunk"
+        );
+    }
 }
 
 /// Loads the newest whole snapshot, and lists the damaged ones. If all are damaged, the log alone is enough,

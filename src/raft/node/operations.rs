@@ -111,8 +111,12 @@ impl Node {
         let own = self.host.identity.node;
         let members = Arc::clone(&self.group.members);
         members.stopping.has_asked.store(true, Ordering::Relaxed);
+        let work = self.work_before_stop();
         self.run_cluster_task(async move {
-            let granted = members.administer(AdminTask::Stop(own), deadline).await;
+            let granted = match work {
+                Some(work) => Err(ClusterError::Refused(work.to_owned())),
+                None => members.administer(AdminTask::Stop(own), deadline).await,
+            };
             if let Err(ClusterError::Refused(reason)) = &granted
                 && std::mem::replace(&mut *members.stopping.logged_rejection.lock(), reason.clone())
                     != *reason
@@ -129,6 +133,21 @@ impl Node {
             Ok(())
         })
         .await
+    }
+
+    /// The work that must end before a stop, because the next container may be smaller. All of it needs a leader.
+    fn work_before_stop(&self) -> Option<&'static str> {
+        self.contact().leader()?;
+        if self.peers().is_stop_held() {
+            return Some("this node first applies the settings of its next pod");
+        }
+        let readings = &self.group.replica.readings;
+        let (bytes, max_bytes) = (readings.bytes(), readings.max_bytes());
+        let before = self.group.members.stopping.store_bytes.lock().replace(bytes);
+        if max_bytes > 0 && bytes > max_bytes && before.is_none_or(|before| bytes < before) {
+            return Some("the store is shrinking to its limit");
+        }
+        self.group.needs_smaller_snapshot().then_some("this node first takes a snapshot of its smaller store")
     }
 
     async fn run_admin_task(&self, task: AdminTask, deadline: Instant) -> Result<NodeId, ClusterError> {

@@ -126,6 +126,15 @@ impl Peers<'_> {
         self.group.members.unapplied.lock().is_some()
     }
 
+    /// While this is set, a request to stop is rejected.
+    pub(crate) fn hold_stop(self, is_held: bool) {
+        self.group.members.stopping.is_held.store(is_held, Ordering::Relaxed);
+    }
+
+    pub(crate) fn is_stop_held(self) -> bool {
+        self.group.members.stopping.is_held.load(Ordering::Relaxed)
+    }
+
     pub(crate) fn has_asked_to_stop(self) -> bool {
         self.group.members.stopping.has_asked.load(Ordering::Relaxed)
     }

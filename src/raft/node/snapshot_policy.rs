@@ -21,6 +21,9 @@ const SHRINK_DELAY: Duration = Duration::from_secs(3);
 /// A stuck member is worth a new snapshot once the store has shrunk by this fraction.
 const SHRINK_DIVISOR: u64 = 16;
 
+/// A lower limit is worth a snapshot only if the store has shrunk by this much.
+const SHRUNK_BYTES: u64 = 4 << 20;
+
 impl Group {
     /// Takes snapshots by policy, and purges the log behind them.
     pub(super) async fn keep_snapshots(&self) {
@@ -58,7 +61,7 @@ impl Group {
         let entries = self.replica.applied_index().saturating_sub(self.last_snapshot.index.load(Relaxed));
         let age_s = self.last_snapshot.taken.lock().elapsed().as_secs();
         let is_long = entries >= sizes.every_entries || self.bytes_since_snapshot(sizes) >= sizes.every_bytes;
-        let is_wanted = self.is_smaller_snapshot_wanted();
+        let is_wanted = self.is_smaller_snapshot_wanted() || self.needs_smaller_snapshot();
         self.snapshots.is_damaged() || entries > 0 && (is_long || is_wanted || age_s >= self.snapshot_every_s)
     }
 
@@ -69,6 +72,16 @@ impl Group {
         bytes < peak_bytes - peak_bytes / SHRINK_DIVISOR
             && self.batcher.term().is_some()
             && self.leader.membership().nodes().any(|(id, _)| self.leader.roster.is_stuck(*id))
+    }
+
+    /// Whether a start would pass through a store far above the limit, although the store is within it now. That happens
+    /// after a limit was lowered, and the start may be in a container for the new one.
+    pub(super) fn needs_smaller_snapshot(&self) -> bool {
+        let readings = &self.replica.readings;
+        let peak_bytes = self.last_snapshot.peak_bytes.load(Relaxed).min(readings.peak_bytes.load(Relaxed));
+        let max_bytes = readings.max_bytes();
+        (1..=max_bytes).contains(&readings.bytes().max(1))
+            && peak_bytes > max_bytes.saturating_add(SHRUNK_BYTES.max(max_bytes / 4))
     }
 
     /// The log since the last snapshot of the policy.

@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use parking_lot::Mutex;
+
 use crate::boxed::boxed;
 use crate::commands::{Batch, Call, Lookup, Requests, Terms};
 use crate::model::{
@@ -23,9 +25,26 @@ pub(crate) struct ClusterSettings {
     pub(in crate::service) access: Arc<Authorizer>,
     pub(in crate::service) audit: Arc<AuditTrail>,
     pub(in crate::service) keys: Arc<Keys>,
+    pub(in crate::service) file: Mutex<Option<FollowedFile>>,
+}
+
+/// The settings file that this node has last read.
+#[derive(Clone, Debug)]
+pub(crate) struct FollowedFile {
+    pub(crate) sha1: String,
+    /// Why it is not applied. Settings that a restored cluster keeps on purpose are no error.
+    pub(crate) error: Option<String>,
 }
 
 impl ClusterSettings {
+    pub(crate) fn note_file(&self, file: FollowedFile) {
+        *self.file.lock() = Some(file);
+    }
+
+    pub(crate) fn file(&self) -> Option<FollowedFile> {
+        self.file.lock().clone()
+    }
+
     /// All settings with their values, after a read barrier.
     pub(crate) async fn values(&self, principal: &Principal) -> Result<Vec<Assignment>, Error> {
         self.access.settle(principal, Consistency::Linearizable).await?;

@@ -55,3 +55,9 @@
 - {values: {backup: {url: bucket/prefix}}, says: "backup.url: set s3://BUCKET/PREFIX"}
 - {values: {backup: {intervalSeconds: 0}}, says: "/backup/intervalSeconds"}
 - {values: {config: {backup: {url: "s3://bucket"}}}, says: "config.backup.url: the chart sets this itself"}
+- {values: {ingress: {hosts: [{host: a, route: /v1}]}}, says: "additional properties 'route' not allowed"}
+- {values: {ingress: {hosts: [{host: a, paths: []}]}}, says: "/ingress/hosts/0/paths"}
+- {values: {ingress: {hosts: [{host: a, path: /a, paths: [{path: /b}]}]}}, says: "/ingress/hosts/0/path"}
+- {values: {telemetry: {metrics: true}}, says: "telemetry.metrics: set telemetry.endpoint"}
+- {values: {dashboards: {grafanaOperator: {enabled: true}}}, says: "set dashboards.enabled=true"}
+- {values: {alerts: {disabled: [KvorumError]}}, says: "there is no alert KvorumError"}

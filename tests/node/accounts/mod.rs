@@ -14,7 +14,7 @@ mod everywhere;
 mod first_admin;
 mod grants;
 mod guessing;
-mod holder;
+pub(crate) mod holder;
 mod leaks;
 mod monitor;
 mod origins;

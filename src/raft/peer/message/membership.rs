@@ -263,6 +263,9 @@ pub(crate) struct MemberOverview {
     pub(crate) clock_offset_ms: i64,
     #[prost(string, optional, tag = "22")]
     pub(crate) unapplied: Option<String>,
+    /// The member has asked to stop, and has no permission yet.
+    #[prost(bool, tag = "23")]
+    pub(crate) waits_to_stop: bool,
 }
 
 /// The leader tells the receiver that its state is wrong.
