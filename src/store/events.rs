@@ -231,13 +231,12 @@ impl EventBuffer {
     }
 }
 
+/// The ordinal, the header, the key and the value of an event.
+type Part<'a> = (usize, Header, &'a [u8], Option<&'a [u8]>);
+
 impl Events {
-    /// Builds a [selection](Events::select) from the ordinal, the header, the key and the value of each event.
-    pub(crate) fn of_parts(
-        at: Timestamp,
-        total: usize,
-        parts: &[(usize, Header, &[u8], Option<&[u8]>)],
-    ) -> Events {
+    /// Builds a [selection](Events::select).
+    pub(crate) fn of_parts(at: Timestamp, total: usize, parts: &[Part<'_>]) -> Events {
         let mut arena = Vec::new();
         let headers = parts.iter().map(|&(_, header, key, value)| {
             let (key_start, key_length) = (arena.len(), key.len() as u16);

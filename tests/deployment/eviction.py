@@ -126,7 +126,7 @@ def check_running_nodes():
         assert objects["StatefulSet", "kvorum"]["spec"] == release()["StatefulSet", "kvorum"]["spec"]
         assert set(store_section(objects)) == {"eviction", "max_bytes", "max_keys"}
         assert store_section(objects)["eviction"] == policy
-        assert sum(f"--eviction={policy} " in f"{command} " for command in commands(objects)) == 2
+        assert sum(f"--eviction={policy} " in f"{command} " for command in commands(objects)) == 1
     assert store_section(release(eviction="allkeys-random"))["eviction"] == "allkeys-random"
 
 

@@ -53,7 +53,8 @@ def test_the_file_that_the_nodes_follow():
     for name in ("kvorum", "kvorum-shard-1"):
         carried = objects["StatefulSet", name]["metadata"]["annotations"]["kvorum-settings"]
         assert carried == objects["ConfigMap", name]["data"]["store.toml"]
-    assert len({json.dumps(one["StatefulSet", "kvorum"]["spec"]) for one in (objects, allowed, off, render(SOUND))}) == 1
+    specs = [one["StatefulSet", "kvorum"]["spec"] for one in (objects, allowed, off, render(SOUND))]
+    assert len(set(map(json.dumps, specs))) == 1
     # The first upgrade after a restore changes the file.
     assert render(SOUND)["ConfigMap", "kvorum"] != render(SOUND, "--is-upgrade")["ConfigMap", "kvorum"]
     restore = SOUND | {"restore": {"enabled": True, "file": "latest", "volume": {"emptyDir": {}}}}

@@ -41,7 +41,7 @@ def load(release):
 
 
 def pages(release):
-    return len(release.run(0, "keys", "page:").split())
+    return len(release.run(0, "keys", "--prefix=page:").split())
 
 
 def hurry(release):

@@ -98,10 +98,11 @@ impl Naive {
     fn transact(&mut self, transaction: &Transaction, reads: &[(usize, Query)]) {
         let protected: BTreeSet<Vec<u8>> = keys(transaction).collect();
         let outcomes = match transaction.mode {
-            Mode::Each => None,
+            Mode::Each | Mode::Prefix(_) => None,
             Mode::Multi | Mode::All => self.refusal(transaction, &protected),
         };
-        let one_by_one = transaction.mode == Mode::Each || transaction.commands.len() < 2;
+        let one_by_one =
+            matches!(transaction.mode, Mode::Each | Mode::Prefix(_)) || transaction.commands.len() < 2;
         for (n, command) in transaction.commands.iter().enumerate() {
             reads.iter().filter(|(at, _)| *at == n).for_each(|(_, query)| self.read(query));
             let outcome = match &outcomes {
