@@ -24,7 +24,7 @@ use crate::store::{Fault, MAX_PINNED_BYTES, MAX_PINNED_SCRIPTS, View};
 /// The work of a call beside its words. It bounds the memory of the keys that a script opens.
 const CALL_BYTES: usize = 64;
 
-/// The words of a call exist this many times at once: joined, as a request, as a mutation, and in the view.
+/// The words of a call take their size this many times: twice in a buffer that has grown, as a mutation, and in the view.
 const WORD_COPIES: usize = 4;
 
 const UNKNOWN_COMMAND: Failure = Failure::of("ERR Unknown Redis command called from script");
@@ -235,12 +235,11 @@ impl Server<'_, '_> {
 }
 
 impl Host for Server<'_, '_> {
-    fn call(&mut self, words: &[&[u8]], protocol: Protocol) -> Result<Bytes, Stop> {
+    fn call(&mut self, requests: Requests, protocol: Protocol) -> Result<Bytes, Stop> {
         // Many words may be references to one string in the script.
-        let reserved = self.view.reserve(WORD_COPIES * words.iter().map(|word| word.len()).sum::<usize>());
+        let reserved = self.view.reserve(WORD_COPIES * requests.bytes.len());
         self.view.end_command();
         reserved.map_err(|fault| self.stop(fault.into()))?;
-        let requests = Requests::of(words);
         let mut output = Output::bounded(protocol, self.memory_bytes);
         let mutations = self.view.mutations().len();
         let spent = self.view.spend((CALL_BYTES + requests.bytes.len()) as u64);
@@ -260,8 +259,8 @@ impl Host for Server<'_, '_> {
         Ok(output.into_bytes())
     }
 
-    fn is_allowed(&mut self, words: &[&[u8]]) -> Option<bool> {
-        let requests = renames::resolve(Requests::of(words)).ok()?;
+    fn is_allowed(&mut self, requests: Requests) -> Option<bool> {
+        let requests = renames::resolve(requests).ok()?;
         let request = requests.iter().next()?;
         Some(refusal(self.view.rights(), &Call { spec: find(&request).ok()?, request }).is_none())
     }

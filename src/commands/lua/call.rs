@@ -17,11 +17,11 @@ pub(super) const PRELUDE_NAME: &str = "=[sandbox]";
 /// A C function has this many stack slots for its arguments and results.
 pub(super) const MAX_RESULTS: usize = 8000;
 
-/// A table of this many values takes less memory than a large string.
-const SMALL_LIST_WORDS: usize = 1_024;
-
 /// Lua's message for a failed allocation.
 const MEMORY_ERROR: &[u8] = b"not enough memory";
+
+/// The type for values that are only counted. Unlike a [`Value`], it takes no handle.
+pub(super) type Unread = bool;
 
 /// One call of a library function. Arguments count from 1.
 pub(super) struct Call<'a> {
@@ -110,17 +110,19 @@ impl<'a> Call<'a> {
 
     /// Makes an array of Lua strings.
     pub(super) fn list(&self, words: &[&[u8]]) -> Fallible<Table> {
-        let create = || self.lua.create_table_with_capacity(words.len(), 0);
-        let table = if words.len() <= SMALL_LIST_WORDS {
-            self.context.allocate_little(self.lua, create)
-        } else {
-            create()
-        }?;
-        for (at, word) in words.iter().enumerate() {
-            let word = self.string(word)?;
-            self.context.allocate_little(self.lua, || table.raw_seti(at + 1, word))?;
-        }
-        Ok(table)
+        self.allocate(|| {
+            let table = self.context.sequence(self.lua, words.len())?;
+            for (at, word) in words.iter().enumerate() {
+                table.raw_seti(at + 1, self.string(word)?)?;
+            }
+            Ok(table)
+        })
+    }
+
+    /// See [`Context::allocate`].
+    #[inline]
+    pub(super) fn allocate<T>(&self, body: impl FnOnce() -> Fallible<T>) -> Fallible<T> {
+        self.context.allocate(self.lua, body)
     }
 
     pub(super) fn buffer(&self) -> Buffer<'a> {

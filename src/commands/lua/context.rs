@@ -14,6 +14,7 @@ use mlua::{Function, Lua, LuaString, Table, Value};
 use super::fault::{Fallible, Fault};
 use super::host::{Host, Stop};
 use super::settings::Settings;
+use crate::commands::protocol::Requests;
 
 /// The chunk names of a script and of a library of functions.
 pub(super) const SCRIPT_NAME: &str = "@user_script";
@@ -34,28 +35,18 @@ const MAX_MISSED_CHECKS: usize = 8;
 /// Smaller strings are made without a look at the free memory.
 const LARGE_STRING_BYTES: usize = 64 << 10;
 
+/// The memory of one value in a table.
+const SLOT_BYTES: usize = 16;
+
 /// A message to the host or from it.
 #[derive(Default)]
 enum Exchange {
     #[default]
     Check,
-    Call(Words),
+    Call(Requests),
     Reply(Bytes),
-    IsAllowed(Words),
+    IsAllowed(Requests),
     Verdict(Option<bool>),
-}
-
-/// The words of a command, joined.
-pub(super) struct Words {
-    pub(super) bytes: Vec<u8>,
-    pub(super) ends: Vec<usize>,
-}
-
-impl Words {
-    fn slices(&self) -> Vec<&[u8]> {
-        let mut start = 0;
-        self.ends.iter().map(|&end| &self.bytes[std::mem::replace(&mut start, end)..end]).collect()
-    }
 }
 
 /// The state that library functions share.
@@ -79,6 +70,8 @@ pub(super) struct Context {
     budget_bytes: Cell<usize>,
     /// The maximum size of the Lua heap.
     limit_bytes: Cell<usize>,
+    /// Whether Lua does not know that maximum, during [`Context::allocate`].
+    is_limit_lifted: Cell<bool>,
     /// The size of the Lua heap that causes the next full collection.
     collection_bytes: Cell<usize>,
     /// The capacity of all live buffers.
@@ -106,24 +99,35 @@ impl Context {
         self.budget_bytes.set(memory_bytes);
         self.limit_bytes.set(used.saturating_add(memory_bytes));
         self.collection_bytes.set(used + memory_bytes / 2);
-        lua.set_memory_limit(self.limit_bytes.get()).map(drop)
+        self.lift_limit(lua, false)
     }
 
-    /// Runs `body`, which allocates less than a large string and runs no code of the user. Under a limit on the heap, mlua
-    /// wraps each allocation in a protected call, which costs several times as much. So a distant limit is lifted meanwhile.
-    pub(super) fn allocate_little<T>(
+    /// Runs `body`, which runs no code of the user, and [counts](Context::spend) the values that it makes unless they are few.
+    /// Under a limit on the heap, mlua wraps each allocation in a protected call, which costs several times as much. So a
+    /// distant limit is lifted until `body` ends, or until a check finds that the limit has come near.
+    #[inline]
+    pub(super) fn allocate<T, E: From<mlua::Error>>(
         &self,
         lua: &Lua,
-        body: impl FnOnce() -> mlua::Result<T>,
-    ) -> mlua::Result<T> {
-        // Lua may double its table of strings.
-        if 2 * (lua.used_memory() + LARGE_STRING_BYTES) >= self.limit_bytes.get() {
+        body: impl FnOnce() -> Result<T, E>,
+    ) -> Result<T, E> {
+        if self.is_limit_lifted.get() || self.is_limit_near(lua) {
             return body();
         }
-        let limit_bytes = lua.set_memory_limit(0)?;
+        self.lift_limit(lua, true)?;
         let result = body();
-        lua.set_memory_limit(limit_bytes)?;
+        self.lift_limit(lua, false)?;
         result
+    }
+
+    /// Between two checks, the heap may get two large strings, and a table may grow to twice its size beside its old memory.
+    fn is_limit_near(&self, lua: &Lua) -> bool {
+        3 * (lua.used_memory() + 2 * LARGE_STRING_BYTES) >= self.limit_bytes.get()
+    }
+
+    fn lift_limit(&self, lua: &Lua, is_lifted: bool) -> mlua::Result<()> {
+        self.is_limit_lifted.set(is_lifted);
+        lua.set_memory_limit(if is_lifted { 0 } else { self.limit_bytes.get() }).map(drop)
     }
 
     /// Runs `body` with a gate to `host`.
@@ -134,7 +138,7 @@ impl Context {
         body: impl FnOnce() -> Fallible<T>,
     ) -> Fallible<T> {
         lua.scope(|scope| {
-            let gate = self.allocate_little(lua, || {
+            let gate = self.allocate(lua, || {
                 scope.create_function_mut(|_, ()| {
                     if let Err(stop) = contain(|| self.serve(host)) {
                         self.halt(stop);
@@ -161,7 +165,7 @@ impl Context {
 
     /// Asks the host whether the script may go on.
     pub(super) fn check(&self, lua: &Lua) -> Result<(), Stop> {
-        match self.ask(Exchange::Check).and_then(|_| self.collect_if_due(lua)) {
+        match self.ask(Exchange::Check).and_then(|_| self.watch_heap(lua)) {
             Ok(()) => self.missed_checks.set(0),
             Err(Fault::Stop(stop)) => self.halt(stop),
             Err(_) if self.missed_checks.get() == MAX_MISSED_CHECKS => self.halt(Stop::Memory),
@@ -182,16 +186,16 @@ impl Context {
     }
 
     /// Runs a command.
-    pub(super) fn call(&self, words: Words) -> Fallible<Bytes> {
-        match self.ask(Exchange::Call(words))? {
+    pub(super) fn call(&self, request: Requests) -> Fallible<Bytes> {
+        match self.ask(Exchange::Call(request))? {
             Exchange::Reply(reply) => Ok(reply),
             _ => Err(Stop::Host.into()),
         }
     }
 
     /// Whether the user may run a command. `None` if there is no such command.
-    pub(super) fn is_allowed(&self, words: Words) -> Fallible<Option<bool>> {
-        match self.ask(Exchange::IsAllowed(words))? {
+    pub(super) fn is_allowed(&self, request: Requests) -> Fallible<Option<bool>> {
+        match self.ask(Exchange::IsAllowed(request))? {
             Exchange::Verdict(verdict) => Ok(verdict),
             _ => Err(Stop::Host.into()),
         }
@@ -224,10 +228,24 @@ impl Context {
     pub(super) fn string(&self, lua: &Lua, bytes: &[u8]) -> Fallible<LuaString> {
         self.spend(lua, VALUE_STEPS + bytes.len() / 8)?;
         if bytes.len() < LARGE_STRING_BYTES {
-            return Ok(self.allocate_little(lua, || lua.create_string(bytes))?);
+            return Ok(self.allocate(lua, || lua.create_string(bytes))?);
         }
-        self.make_room(lua, bytes.len())?;
+        self.prepare_large(lua, bytes.len())?;
         Ok(lua.create_string(bytes)?)
+    }
+
+    /// Makes a table with room for a sequence.
+    pub(super) fn sequence(&self, lua: &Lua, capacity: usize) -> Fallible<Table> {
+        if capacity * SLOT_BYTES >= LARGE_STRING_BYTES {
+            self.prepare_large(lua, capacity * SLOT_BYTES)?;
+        }
+        Ok(lua.create_table_with_capacity(capacity, 0)?)
+    }
+
+    /// A large value may take the heap from far below its limit to near it.
+    fn prepare_large(&self, lua: &Lua, bytes: usize) -> Fallible<()> {
+        self.make_room(lua, bytes)?;
+        Ok(self.lift_limit(lua, false)?)
     }
 
     /// Marks a table as read-only for the functions that write raw.
@@ -252,17 +270,19 @@ impl Context {
     fn serve(&self, host: &mut dyn Host) -> Result<(), Stop> {
         host.check()?;
         self.exchange.set(match self.exchange.take() {
-            Exchange::Call(words) => {
-                Exchange::Reply(host.call(&words.slices(), self.settings.get().protocol)?)
-            }
-            Exchange::IsAllowed(words) => Exchange::Verdict(host.is_allowed(&words.slices())),
+            Exchange::Call(request) => Exchange::Reply(host.call(request, self.settings.get().protocol)?),
+            Exchange::IsAllowed(request) => Exchange::Verdict(host.is_allowed(request)),
             other => other,
         });
         Ok(())
     }
 
-    /// Lua 5.1 does not collect when an allocation fails, so garbage must go before the heap reaches its limit.
-    fn collect_if_due(&self, lua: &Lua) -> Fallible<()> {
+    /// Restores a limit that has come near. Lua 5.1 does not collect when an allocation fails, so garbage must go before the
+    /// heap reaches its limit.
+    fn watch_heap(&self, lua: &Lua) -> Fallible<()> {
+        if self.is_limit_lifted.get() && self.is_limit_near(lua) {
+            self.lift_limit(lua, false)?;
+        }
         if lua.used_memory() > self.collection_bytes.get() {
             lua.gc_collect()?;
             let used = lua.used_memory();

@@ -2,15 +2,15 @@
 
 use bytes::Bytes;
 
-use crate::commands::protocol::Protocol;
+use crate::commands::protocol::{Protocol, Requests};
 
 /// The server, as a script sees it.
 pub(crate) trait Host {
     /// Runs a command and returns one encoded reply, which may be an error reply. `Err` ends the script at once.
-    fn call(&mut self, words: &[&[u8]], protocol: Protocol) -> Result<Bytes, Stop>;
+    fn call(&mut self, requests: Requests, protocol: Protocol) -> Result<Bytes, Stop>;
 
     /// Whether the user may run a command. `None` if there is no such command.
-    fn is_allowed(&mut self, words: &[&[u8]]) -> Option<bool>;
+    fn is_allowed(&mut self, requests: Requests) -> Option<bool>;
 
     /// Fails if time is up or the script was killed. Must be cheap: it runs every few hundred instructions.
     fn check(&self) -> Result<(), Stop>;

@@ -131,7 +131,7 @@ impl State for Interpreter {
 impl Interpreter {
     fn function(&self, sha: &str, source: &[u8]) -> Fallible<Result<Function, Failure>> {
         let Sandbox { lua, context, .. } = &self.sandbox;
-        if let Some(function) = context.allocate_little(lua, || self.cache.raw_get(sha))? {
+        if let Some(function) = context.allocate(lua, || self.cache.raw_get(sha))? {
             return Ok(Ok(function));
         }
         if let Err(failure) = source::header(source) {
@@ -150,8 +150,7 @@ impl Interpreter {
         let Sandbox { lua, context, globals, xpcall, handler, .. } = &self.sandbox;
         let call = Call { lua, context, values: MultiValue::new() };
         for (name, words) in [(&self.fields.keys, script.keys), (&self.fields.arguments, script.arguments)] {
-            let list = call.list(words)?;
-            context.allocate_little(lua, || globals.raw_set(name, list))?;
+            call.allocate(|| Ok(globals.raw_set(name, call.list(words)?)?))?;
         }
         let (is_success, value): (bool, Value) = xpcall.call((function, handler))?;
         context.running()?;

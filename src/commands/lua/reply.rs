@@ -2,7 +2,7 @@
 
 use mlua::{Lua, LuaString, Table, Value};
 
-use super::call::{Call, number, recover, truncate};
+use super::call::{Call, Unread, number, recover, truncate};
 use super::context::{MAX_DEPTH, VALUE_STEPS};
 use super::fault::{Fallible, before_nul};
 use super::host::Stop;
@@ -130,7 +130,7 @@ impl Writer<'_> {
 
     fn collection(&mut self, table: &Table, depth: usize) -> Fallible<()> {
         if let Value::Table(map) = table.raw_get(&self.fields.map)? {
-            let count = self.count(map.pairs::<Value, Value>())?;
+            let count = self.count(map.pairs::<Unread, Unread>())?;
             self.output.map(count);
             for pair in exactly(count, map.pairs()) {
                 let (key, value) = pair?;
@@ -138,13 +138,13 @@ impl Writer<'_> {
                 self.value(&value, depth)?;
             }
         } else if let Value::Table(set) = table.raw_get(&self.fields.set)? {
-            let count = self.count(set.pairs::<Value, Value>())?;
+            let count = self.count(set.pairs::<Unread, Unread>())?;
             self.output.set(count);
             for pair in exactly(count, set.pairs::<Value, Value>()) {
                 self.value(&pair?.0, depth)?;
             }
         } else {
-            let count = self.count(table.sequence_values::<Value>())?;
+            let count = self.count(table.sequence_values::<Unread>())?;
             self.output.array(count);
             for value in exactly(count, table.sequence_values()) {
                 self.value(&value?, depth)?;

@@ -8,7 +8,7 @@ use std::cell::Cell;
 use bytes::Bytes;
 
 use super::{Host, Invocation, Stop, compile, header, run};
-use crate::commands::protocol::{Output, Protocol};
+use crate::commands::protocol::{Output, Protocol, Requests};
 use crate::model::sha1_hex;
 
 const MEMORY_BYTES: usize = 4 << 20;
@@ -32,9 +32,10 @@ struct Mock {
 }
 
 impl Host for Mock {
-    fn call(&mut self, words: &[&[u8]], _: Protocol) -> Result<Bytes, Stop> {
+    fn call(&mut self, requests: Requests, _: Protocol) -> Result<Bytes, Stop> {
         self.calls += 1;
-        match words[0] {
+        let words = requests.iter().next().unwrap();
+        match words.word(0) {
             b"kill" => Err(Stop::Killed),
             b"panic" => panic!("the script asked for a panic"),
             b"garble" => Ok("*2\r\n:1\r\n".into()),
@@ -42,8 +43,8 @@ impl Host for Mock {
         }
     }
 
-    fn is_allowed(&mut self, words: &[&[u8]]) -> Option<bool> {
-        Some(words[0] == b"get")
+    fn is_allowed(&mut self, requests: Requests) -> Option<bool> {
+        Some(requests.iter().next()?.word(0) == b"get")
     }
 
     fn check(&self) -> Result<(), Stop> {
@@ -197,6 +198,20 @@ fn expansions_pass_the_memory_limit() {
             format!("{large} local function f(c) return c == 'a' and s or ('ab'):gsub('.', f) end f()"),
         ] {
             assert_eq!(limited(&source, 1_000_000, MEMORY_BYTES), (Err(Stop::Memory), 0), "{source}");
+        }
+    });
+}
+
+/// Goal: a decoder stops at the memory limit, although it begins far below it. The script ends before any further check.
+#[test]
+fn a_decoder_meets_the_memory_limit() {
+    on_script_thread(|| {
+        for source in [
+            "return cjson.decode('[' .. ('[],'):rep(COUNT) .. '0]') and 1",
+            "return cmsgpack.unpack(struct.pack('>BI4', 0xdd, COUNT) .. ('\\144'):rep(COUNT)) and 1",
+        ] {
+            assert_replies(&source.replace("COUNT", "3e4"), ":1");
+            assert_eq!(eval(&source.replace("COUNT", "1e5")), Err(Stop::Memory), "{source}");
         }
     });
 }

@@ -11,7 +11,7 @@ use tokio::time::Instant;
 
 use crate::commands::leader::{Leader, stopped};
 use crate::commands::lua::{self, Host, Stop};
-use crate::commands::protocol::{Failure, Output, Protocol, Request};
+use crate::commands::protocol::{Failure, Output, Protocol, Request, Requests};
 use crate::model::code::Code;
 use crate::model::limits::{MAX_LIBRARY_BYTES, MAX_SCRIPT_BYTES};
 use crate::model::{Access, Library, LibraryChange, RegistryChange, sha1_hex};
@@ -215,11 +215,11 @@ fn check(change: &LibraryChange, libraries: &Libraries) -> Result<(), Failure> {
 
 impl Host for Loading<'_> {
     /// A source has no `redis.call`.
-    fn call(&mut self, _: &[&[u8]], _: Protocol) -> Result<Bytes, Stop> {
+    fn call(&mut self, _: Requests, _: Protocol) -> Result<Bytes, Stop> {
         Err(Stop::Host)
     }
 
-    fn is_allowed(&mut self, _: &[&[u8]]) -> Option<bool> {
+    fn is_allowed(&mut self, _: Requests) -> Option<bool> {
         None
     }
 

@@ -14,7 +14,7 @@ pub(super) fn decode(call: &Call<'_>, settings: &JsonSettings, text: &[u8]) -> F
     call.spend(text.len())?;
     let mut decoder = Decoder { call, settings, text: before_nul(text), at: 0, token_start: 0 };
     let first = decoder.token()?;
-    let value = decoder.value(first, 0)?;
+    let value = call.allocate(|| decoder.value(first, 0))?;
     match decoder.token()? {
         Token::End => Ok(value),
         other => Err(decoder.unexpected("the end", &other)),
@@ -112,10 +112,14 @@ impl Decoder<'_> {
                 if !(matches!(first, b'-' | b'0'..=b'9') || is_lax && allows_lax) {
                     return Ok(Token::Invalid("invalid token"));
                 }
-                let text = self.call.lua.create_string(&rest[..number_length(rest)])?;
-                let length = text.as_bytes().len();
-                match self.call.to_number(&Value::String(text))?.filter(|_| allows_lax || !is_lax) {
-                    Some(number) => (Token::Scalar(Value::Number(number)), length),
+                let text = &rest[..number_length(rest)];
+                let number = match (is_lax, allows_lax) {
+                    (false, _) => str::from_utf8(text).ok().and_then(|text| text.parse().ok()),
+                    (true, true) => self.call.to_number(&self.call.string(text)?)?,
+                    (true, false) => None,
+                };
+                match number {
+                    Some(number) => (Token::Scalar(Value::Number(number)), text.len()),
                     None => (Token::Invalid("invalid number"), 0),
                 }
             }

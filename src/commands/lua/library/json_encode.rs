@@ -2,7 +2,7 @@
 
 use mlua::{LuaString, Table, Value};
 
-use crate::commands::lua::call::{Call, number, type_name};
+use crate::commands::lua::call::{Call, Unread, number, type_name};
 use crate::commands::lua::context::{Buffer, MAX_DEPTH, VALUE_STEPS};
 use crate::commands::lua::fault::{Fallible, Fault};
 use crate::commands::lua::settings::JsonSettings;
@@ -42,7 +42,7 @@ impl Encoder<'_> {
     /// The highest index of a table that is written as an array, else 0.
     fn array_length(&self, table: &Table) -> Fallible<usize> {
         let (mut highest, mut count) = (0, 0_usize);
-        for pair in table.pairs::<Value, Value>() {
+        for pair in table.pairs::<Value, Unread>() {
             self.call.spend(VALUE_STEPS)?;
             let (Value::Integer(index @ 1..), _) = pair? else { return Ok(0) };
             highest = highest.max(index as usize);

@@ -4,7 +4,7 @@ use mlua::{LuaString, Table, Value, Variadic};
 use rmp::Marker;
 use rmp::encode::{self, ValueWriteError};
 
-use crate::commands::lua::call::{Call, Library, MAX_RESULTS, truncate};
+use crate::commands::lua::call::{Call, Library, MAX_RESULTS, Unread, truncate};
 use crate::commands::lua::context::{Buffer, MAX_DEPTH, VALUE_STEPS};
 use crate::commands::lua::fault::{Fallible, Fault};
 use crate::commands::lua::reply::exactly;
@@ -67,7 +67,7 @@ impl Packer<'_> {
     /// A table is an array if its keys are exactly 1 to n.
     fn table(&mut self, table: &Table, depth: usize) -> Fallible<()> {
         let (mut highest, mut count) = (0, 0);
-        for pair in table.pairs::<Value, Value>() {
+        for pair in table.pairs::<Value, Unread>() {
             self.call.spend(VALUE_STEPS)?;
             highest = if let (Value::Integer(index @ 1..), _) = pair? {
                 highest.max(index as usize)
@@ -119,7 +119,7 @@ fn unpack(call: &Call<'_>, limit: i64, offset: i64) -> Fallible<Variadic<Value>>
         if values.len() == MAX_RESULTS {
             return Err(mlua::Error::StackError.into());
         }
-        values.push(unpacker.value(0)?);
+        values.push(call.allocate(|| unpacker.value(0))?);
     }
     if !is_all {
         let next = if unpacker.rest.is_empty() { -1 } else { (length - unpacker.rest.len()) as i64 };

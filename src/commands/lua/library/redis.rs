@@ -4,9 +4,9 @@ use mlua::{Table, Value};
 
 use super::response;
 use crate::commands::lua::call::{Call, Library, number, truncate};
-use crate::commands::lua::context::Words;
 use crate::commands::lua::fault::{Fallible, Fault, error_table};
-use crate::commands::protocol::{Double, Protocol};
+use crate::commands::lua::host::Stop;
+use crate::commands::protocol::{Double, Protocol, Requests};
 use crate::model::sha1_hex;
 
 const VERSION: &str = "7.4.0";
@@ -40,7 +40,7 @@ pub(super) fn add(library: &Library<'_>) -> mlua::Result<()> {
         other => other,
     })?;
     library.add("acl_check_cmd", |call| {
-        let verdict = call.context.is_allowed(words(call)?)?;
+        let verdict = call.context.is_allowed(request(call)?)?;
         verdict.ok_or(Fault::Reply("Invalid command passed to redis.acl_check_cmd()"))
     })?;
     library.add("error_reply", error_reply)?;
@@ -56,27 +56,28 @@ pub(super) fn add(library: &Library<'_>) -> mlua::Result<()> {
 }
 
 fn command(call: &Call<'_>) -> Fallible<Value> {
-    let reply = call.context.call(words(call)?)?;
+    let reply = call.context.call(request(call)?)?;
     let value = response::read(call, &reply)?;
     if reply.starts_with(b"-") { Err(Fault::Value(value)) } else { Ok(value) }
 }
 
-fn words(call: &Call<'_>) -> Fallible<Words> {
+fn request(call: &Call<'_>) -> Fallible<Requests> {
     if call.values.is_empty() {
         return Err(Fault::Reply("Please specify at least one argument for this redis lib call"));
     }
     let mut buffer = call.buffer();
-    let mut ends = Vec::with_capacity(call.values.len());
+    let mut spans = Vec::with_capacity(call.values.len());
     for value in &call.values {
+        let start = buffer.len() as u32;
         match (value, number(value)) {
             (Value::String(text), _) => buffer.push(&text.as_bytes())?,
             // Lua's own format keeps only 14 digits. Adding zero removes the sign of -0.
             (_, Some(number)) => buffer.push(Double::new(number + 0.0).as_bytes())?,
             _ => return Err(Fault::Reply("Lua redis lib command arguments must be strings or integers")),
         }
-        ends.push(buffer.len());
+        spans.push((start, u32::try_from(buffer.len()).map_err(|_| Stop::Memory)?));
     }
-    Ok(Words { bytes: buffer.into_bytes(), ends })
+    Ok(Requests { bytes: buffer.into_bytes().into(), ends: vec![spans.len() as u32], spans })
 }
 
 fn error_reply(call: &Call<'_>) -> Fallible<Table> {

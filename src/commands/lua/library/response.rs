@@ -6,11 +6,13 @@ use crate::commands::lua::call::Call;
 use crate::commands::lua::context::{MAX_DEPTH, VALUE_STEPS};
 use crate::commands::lua::fault::{Fallible, Fault, error_table};
 use crate::commands::lua::host::Stop;
-use crate::commands::protocol::{Token, Tokens};
+use crate::commands::protocol::{Protocol, Token, Tokens};
 
 /// Reads one reply. A malformed one is a defect of the host, and stops the script.
 pub(super) fn read(call: &Call<'_>, reply: &[u8]) -> Fallible<Value> {
-    Reader { call, tokens: Tokens(reply) }.value(0)
+    let mut reader = Reader { call, tokens: Tokens(reply) };
+    // An integer is the most common reply, and takes no memory.
+    if reply.starts_with(b":") { reader.value(0) } else { call.allocate(|| reader.value(0)) }
 }
 
 struct Reader<'a> {
@@ -55,9 +57,12 @@ impl Reader<'_> {
         }
     }
 
-    /// The table grows entry by entry as in Redis, because `#` of a table with nil depends on its growth.
+    /// `#` of a table with nil depends on its capacity, so that is what Redis reaches by adding entry after entry. With the nulls
+    /// of RESP3, only that growth gives the same result.
     fn array(&mut self, length: usize, depth: usize) -> Fallible<Value> {
-        let table = self.call.lua.create_table()?;
+        let Call { lua, context, .. } = self.call;
+        let is_dense = length > 0 && context.settings.get().protocol == Protocol::Two;
+        let table = context.sequence(lua, if is_dense { length.next_power_of_two() } else { 0 })?;
         for index in 1..=length {
             table.raw_seti(index, self.value(depth)?)?;
         }
