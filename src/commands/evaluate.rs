@@ -133,6 +133,7 @@ fn evaluate_calls(
     }
     let mut output = Output::bounded(terms.protocol, terms.reply_bytes);
     output.reserve(calls.len() * SHORT_REPLY_BYTES);
+    output.repeats_commands = !terms.is_atomic;
     output.may_stream = terms.takes_tail && !terms.is_atomic && leader.is_none();
     let ends = Vec::with_capacity(calls.len());
     let mut evaluation = Evaluation {
@@ -231,8 +232,8 @@ impl Evaluation<'_, '_> {
             }
             _ => Reach::ONE,
         });
-        // A quick command uses only the keys that it declares.
-        if self.terms.is_atomic || !calls.iter().all(Call::is_quick) {
+        let uses_declared_keys = |call: &Call<'_>| call.is_quick() || call.spec.is_on_collections();
+        if self.terms.is_atomic || !calls.iter().all(uses_declared_keys) {
             self.view.trace();
         }
         let scripted = self.leader.filter(|_| calls.iter().any(|call| call.spec.scripting.is_some()));

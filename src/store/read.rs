@@ -79,6 +79,12 @@ impl Store {
         self.databases.record(key).filter(|record| !record.is_expired(now))
     }
 
+    /// The accounted bytes of the value of a key, even if it has expired.
+    pub(crate) fn size_of(&self, database: Database, key: &[u8]) -> usize {
+        let Some(keyspace) = self.databases.get(database) else { return 0 };
+        keyspace.find(keyspace.index.hash(key), key).map_or(0, |address| keyspace.records.at(address).size())
+    }
+
     /// The number of elements that a key has for a blocked client.
     pub(crate) fn supply(&self, key: &Key, demand: &Demand) -> usize {
         let record = self.lookup(self.now, key).filter(|record| record.kind() == demand.kind());

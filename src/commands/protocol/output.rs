@@ -57,6 +57,8 @@ pub(crate) struct Output {
     max_bytes: Option<usize>,
     /// Bytes that did not fit.
     dropped_bytes: usize,
+    /// Whether each command runs again by itself if its reply lacks memory.
+    pub(crate) repeats_commands: bool,
     /// Whether a reply may have a tail.
     pub(crate) may_stream: bool,
     /// Nothing may be written until it is sent.
@@ -114,6 +116,11 @@ impl Output {
     /// Whether a bounded output has dropped bytes, or holds more than its maximum.
     pub(crate) fn is_overfull(&self) -> bool {
         self.max_bytes.is_some_and(|max_bytes| self.wanted_bytes() > max_bytes)
+    }
+
+    /// Whether the running command will be undone, and run again. It need not change anything.
+    pub(crate) fn is_void(&self) -> bool {
+        self.repeats_commands && self.is_overfull()
     }
 
     /// Takes a bounded output back to an earlier [`Output::end`] and [`Output::wanted_bytes`].

@@ -84,6 +84,8 @@ pub(crate) struct Spec {
     /// Set if the connection runs it. A handler beside it serves scripts.
     pub(crate) control: Option<Control>,
     pub(crate) blocking: Option<Blocking>,
+    /// The number of elements that a request takes from each key, if it works only on those and replies with them.
+    pub(crate) element_count: Option<fn(&Request<'_>) -> Option<usize>>,
     pub(crate) spread: Spread,
     /// The access to each kind of keys that have no fixed place among its words.
     pub(crate) other_keys: &'static [&'static str],
@@ -134,6 +136,7 @@ pub(crate) const fn row(
         scripting: None,
         control: None,
         blocking: None,
+        element_count: None,
         spread: Spread::Slot,
         other_keys: &[],
         key_finder: None,
@@ -203,6 +206,14 @@ impl Spec {
         Spec { blocking: Some(Blocking::Always { kind, timeout_at }), ..self }
     }
 
+    pub(crate) const fn takes_elements(self, count: fn(&Request<'_>) -> Option<usize>) -> Spec {
+        Spec { element_count: Some(count), ..self }
+    }
+
+    pub(crate) const fn takes_one(self) -> Spec {
+        self.takes_elements(|_| Some(1))
+    }
+
     pub(crate) const fn spread(self, spread: Spread) -> Spec {
         Spec { spread, ..self }
     }
@@ -270,6 +281,11 @@ impl Spec {
     pub(crate) fn joins_keys(&self) -> bool {
         matches!(self.spread, Spread::Slot | Spread::Pairs)
             && matches!(self.keys, [Some(keys), second] if second.is_some() || keys.last != Some(keys.first))
+    }
+
+    /// Whether it works on a collection, and so only on the keys that it declares.
+    pub(crate) fn is_on_collections(&self) -> bool {
+        matches!(self.group, "hash" | "list" | "set" | "sorted-set" | "stream")
     }
 
     /// Whether each shard can run it with its own keys.

@@ -2,6 +2,7 @@
 //! leader.
 
 mod batcher;
+mod brief;
 mod disks;
 mod fences;
 mod forwardable;

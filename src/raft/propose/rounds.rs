@@ -26,6 +26,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use bytes::Bytes;
 use tokio::time::{Duration, Instant};
 
+use super::brief::is_brief;
 use super::script_thread::{Lost, ScriptThread};
 use crate::commands::{
     Batch, Call, Census, InfoSource, Leader, Pace, Replies, ScriptCalls, ScriptLimits, Stop, Tap, Terms,
@@ -156,9 +157,9 @@ pub(super) async fn run(plan: Plan, waiting: &mut VecDeque<Waiting>, scripts: &S
     let is_short = jobs.iter().map(Job::words).sum::<usize>() <= LONG_ROUND_WORDS;
     let calls = if is_short { look_up(&jobs) } else { run_long(|| look_up(&jobs)) };
     if calls.iter().flatten().flatten().all(|call| call.spec.scripting.is_none()) {
-        let is_quick = is_short && calls.iter().flatten().flatten().all(Call::is_quick);
+        let stays = is_short && plan.is_brief(&jobs, &calls);
         let work = || plan.evaluate((&jobs, &calls), (config, &Watchdog::default()), &AtomicUsize::new(0));
-        return settle(if is_quick { work() } else { run_long(work) }, waiting);
+        return settle(if stays { work() } else { run_long(work) }, waiting);
     }
     drop(calls);
     let current = Arc::<AtomicUsize>::default();
@@ -219,6 +220,19 @@ fn list_keys(store: &Store, scan: &KeyScan) -> Listing {
 }
 
 impl Plan {
+    fn is_brief(&self, jobs: &[Job], calls: &[Option<Vec<Call<'_>>>]) -> bool {
+        // An entry in flight may add any number of elements.
+        let size_of_key = |database, key: &[u8]| {
+            self.in_flight.is_empty().then(|| self.replica.store.read().size_of(database, key))
+        };
+        let calls = jobs
+            .iter()
+            .zip(calls)
+            .flat_map(|(job, calls)| calls.iter().flatten().map(|call| (call, &job.batch.terms)));
+        jobs.iter().map(|job| job.batch.terms.reply_bytes / WORD_BYTES).sum::<usize>() <= LONG_ROUND_WORDS
+            && is_brief(calls, size_of_key)
+    }
+
     /// `current` is set to the number of the job that runs.
     fn evaluate(
         &self,

@@ -31,8 +31,11 @@ impl View<'_> {
         if self.shard.is_none() && self.trace.is_none() {
             return Ok(());
         }
-        let slot = self.rules().map_or_else(|| HashSlot::of(key), |rules| rules.slot(database, key));
         self.widen_trace(database, key);
+        if self.shard.is_none() && matches!(self.trace, Some((_, true))) {
+            return Ok(());
+        }
+        let slot = self.rules().map_or_else(|| HashSlot::of(key), |rules| rules.slot(database, key));
         if let Reach::One(own) = &mut self.reach
             && *own.get_or_insert(slot) != slot
         {

@@ -43,6 +43,25 @@ fn long_values_are_written_and_read() {
     }
 }
 
+/// Goal: a pop whose reply first lacks memory takes its element once, also in a transaction.
+#[test]
+fn long_elements_are_popped_once() {
+    let value = vec![b'v'; MIB];
+    for mut node in layouts(&[]) {
+        let mut link = Link::to_node(&mut node);
+        for _ in 0..4 {
+            link.call_with("RPUSH {t}jobs ?", &value);
+        }
+        // Each new connection expects short replies.
+        assert!(Link::to_node(&mut node).bytes("LMOVE {t}jobs {t}active LEFT LEFT") == value);
+        assert!(Link::to_node(&mut node).bytes("RPOP {t}jobs") == value);
+        let mut link = Link::to_node(&mut node);
+        link.check(&[("MULTI", "OK"), ("RPOP {t}jobs", "QUEUED"), ("LLEN {t}jobs", "QUEUED")]);
+        assert!(link.call("EXEC").ends_with("v 1]"));
+        link.check(&[("LLEN {t}jobs", "1"), ("LLEN {t}active", "1")]);
+    }
+}
+
 /// Goal: a transaction and a script may write a long value, and a subscriber gets it.
 #[test]
 fn transactions_and_scripts_take_long_values() {

@@ -5,7 +5,7 @@ use std::ops::Range;
 use super::end::End::{self, Left, Right};
 use crate::commands::protocol::{Failure, Output, Request, integer};
 use crate::commands::spec::{Blocking, Family, row};
-use crate::model::Kind;
+use crate::model::{Key, Kind};
 use crate::store::{Collection, View};
 
 #[rustfmt::skip]
@@ -15,9 +15,9 @@ pub(crate) const COMMANDS: Family = Family::new("list", &[
         .removes_by(|request| if request.is_after_keys(2, "LEFT") { "lpop" } else { "rpop" })
         .counted_keys(2, "RW access delete").blocks(Kind::List, 1).run(blmpop),
     row("blpop", -3, "key [key ...] timeout", "2.0.0", "write blocking list")
-        .summary("Pops the head of the first non-empty list, and waits for one if needed").removes("lpop").keys(1, -2, 1, "RW access delete").blocks(Kind::List, -1).run(|request, view, output| blocking_pop(request, view, output, Left)),
+        .summary("Pops the head of the first non-empty list, and waits for one if needed").removes("lpop").keys(1, -2, 1, "RW access delete").blocks(Kind::List, -1).takes_one().run(|request, view, output| blocking_pop(request, view, output, Left)),
     row("brpop", -3, "key [key ...] timeout", "2.0.0", "write blocking list")
-        .summary("Pops the tail of the first non-empty list, and waits for one if needed").removes("rpop").keys(1, -2, 1, "RW access delete").blocks(Kind::List, -1).run(|request, view, output| blocking_pop(request, view, output, Right)),
+        .summary("Pops the tail of the first non-empty list, and waits for one if needed").removes("rpop").keys(1, -2, 1, "RW access delete").blocks(Kind::List, -1).takes_one().run(|request, view, output| blocking_pop(request, view, output, Right)),
     row("lmpop", -4, "numkeys key [key ...] <LEFT | RIGHT> [COUNT count]", "7.0.0", "write movablekeys list")
         .summary("Pops elements from the first non-empty list")
         .removes_by(|request| if request.is_after_keys(1, "LEFT") { "lpop" } else { "rpop" })
@@ -51,6 +51,20 @@ impl Pop {
     }
 }
 
+/// A large element is removed only once its reply has memory. That round is not brief.
+fn remove(
+    view: &mut View<'_>,
+    key: &Key,
+    ranks: Range<usize>,
+    end: End,
+    output: &Output,
+) -> Result<(), Failure> {
+    if !output.is_void() {
+        view.pop(key, Kind::List, ranks, end == Left)?;
+    }
+    Ok(())
+}
+
 fn at_least(minimum: usize, word: &[u8], error: &'static str) -> Result<usize, Failure> {
     let number = integer(word).and_then(|number| usize::try_from(number).ok());
     number.filter(|number| *number >= minimum).ok_or(Failure::of(error))
@@ -66,7 +80,7 @@ fn pop(request: &Request<'_>, view: &mut View<'_>, output: &mut Output, end: End
     let list = view.collection(&key, Kind::List)?;
     if !list.is_empty() {
         let ranks = Pop { end, count }.reply(list, output);
-        view.pop(&key, Kind::List, ranks, end == Left)?;
+        remove(view, &key, ranks, end, output)?;
     } else if count.is_some() {
         output.null_array();
     } else {
@@ -124,7 +138,7 @@ fn pop_first(
             output.array(2);
             output.bulk(key.as_bytes());
             let ranks = pop.reply(list, output);
-            return Ok(view.pop(&key, Kind::List, ranks, pop.end == Left)?);
+            return remove(view, &key, ranks, pop.end, output);
         }
     }
     output.null_array();

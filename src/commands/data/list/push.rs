@@ -12,20 +12,20 @@ pub(crate) const COMMANDS: Family = Family::new("list", &[
         .summary("Moves an element between lists, and waits for one if needed")
         .adds_by(|request| if request.is(4, "LEFT") { "lpush" } else { "rpush" })
         .removes_by(|request| if request.is(3, "LEFT") { "lpop" } else { "rpop" })
-        .key(1, "RW access delete").key(2, "RW insert").blocks(Kind::List, -1).run(blmove),
+        .key(1, "RW access delete").key(2, "RW insert").blocks(Kind::List, -1).takes_one().run(blmove),
     row("brpoplpush", 4, "source destination timeout", "2.2.0", "write denyoom blocking list drains")
-        .summary("Moves the tail of a list to the head of another, and waits for one if needed").adds("lpush").removes("rpop").key(1, "RW access delete").key(2, "RW insert").blocks(Kind::List, -1).run(brpoplpush),
+        .summary("Moves the tail of a list to the head of another, and waits for one if needed").adds("lpush").removes("rpop").key(1, "RW access delete").key(2, "RW insert").blocks(Kind::List, -1).takes_one().run(brpoplpush),
     row("lmove", 5, "source destination <LEFT | RIGHT> <LEFT | RIGHT>", "6.2.0", "write denyoom list drains")
         .summary("Moves an element between lists")
         .adds_by(|request| if request.is(4, "LEFT") { "lpush" } else { "rpush" })
         .removes_by(|request| if request.is(3, "LEFT") { "lpop" } else { "rpop" })
-        .key(1, "RW access delete").key(2, "RW insert").run(lmove),
+        .key(1, "RW access delete").key(2, "RW insert").takes_one().run(lmove),
     row("lpush", -3, "key element [element ...]", "1.0.0", "write denyoom fast list")
         .summary("Adds elements to the head of a list").adds("lpush").key(1, "RW insert").run(|request, view, output| push(request, view, output, Left, true)),
     row("lpushx", -3, "key element [element ...]", "2.2.0", "write denyoom fast list")
         .summary("Adds elements to the head of an existing list").adds("lpush").key(1, "RW insert").run(|request, view, output| push(request, view, output, Left, false)),
     row("rpoplpush", 3, "source destination", "1.2.0", "write denyoom list drains")
-        .summary("Moves the tail of a list to the head of another").adds("lpush").removes("rpop").key(1, "RW access delete").key(2, "RW insert").run(rpoplpush),
+        .summary("Moves the tail of a list to the head of another").adds("lpush").removes("rpop").key(1, "RW access delete").key(2, "RW insert").takes_one().run(rpoplpush),
     row("rpush", -3, "key element [element ...]", "1.0.0", "write denyoom fast list")
         .summary("Adds elements to the tail of a list").adds("rpush").key(1, "RW insert").run(|request, view, output| push(request, view, output, Right, true)),
     row("rpushx", -3, "key element [element ...]", "2.2.0", "write denyoom fast list")
@@ -93,13 +93,13 @@ fn transfer(
     };
     output.bulk(element);
     let is_rotation = source == destination;
-    if is_rotation && (from == to || length == 1) {
+    if output.is_void() || is_rotation && (from == to || length == 1) {
         return Ok(());
     }
     let elements = Elements::from_names([element]);
-    let rank = to.edge(view.collection(&destination, Kind::List)?.len());
+    let rank = to.edge(view.length_to_push(&destination)?);
     // Insert first, because only that edit can be rejected.
-    view.edit(&destination, Kind::List, Edit::Insert { rank, elements })?;
+    view.push(&destination, rank, elements)?;
     view.edit(&source, Kind::List, Edit::remove_range(from.ranks(1, length + usize::from(is_rotation))))?;
     Ok(())
 }

@@ -19,7 +19,7 @@ pub(crate) const COMMANDS: Family = Family::new("stream", &[
         .summary("Returns the entries after an id, or waits for one").stream_keys(1, "RO access").blocks_if(wait).run(read),
     row("xreadgroup", -7, "GROUP group consumer [COUNT count] [BLOCK milliseconds] [CLAIM min-idle-time] [NOACK] STREAMS key [key ...] id [id ...]",
         "5.0.0", "write blocking movablekeys stream")
-        .summary("Delivers new entries to a consumer, or its pending ones again").stream_keys(4, "RW access").blocks_if(wait).run(read),
+        .summary("Delivers new entries to a consumer, or its pending ones again").stream_keys(4, "RW access").blocks_if(wait).takes_elements(count).run(read),
 ]);
 
 struct Options<'a> {
@@ -138,6 +138,11 @@ fn parse_timeout(word: &[u8]) -> Result<u64, Failure> {
         return Err(Failure::of("ERR timeout is out of range"));
     }
     u64::try_from(millis).map_err(|_| Failure::of("ERR timeout is negative"))
+}
+
+/// `None` with CLAIM, which searches the pending entries.
+fn count(request: &Request<'_>) -> Option<usize> {
+    Options::parse(request).ok().filter(|options| options.min_idle_ms.is_none()).map(|options| options.count)
 }
 
 /// `None` without BLOCK, with invalid arguments, and for a read of pending entries, which always has a reply.
