@@ -8,7 +8,8 @@
 //! segments that are partly purged, partly filled or spare          4 x 1/16
 //! ```
 //!
-//! A node keeps a longer log for lagging members, for an undo window, and after a flush.
+//! Heavy writes on a disk with ample space add up to 64 MiB. A node keeps a longer log for lagging members, for an undo
+//! window, and after a flush.
 //!
 //! The interval between snapshots grows with the data, so that the share of a write in them stays the same. Above
 //! [`BASE_EVERY_BYTES`], it takes only disk space that nothing else needs.
@@ -28,6 +29,12 @@ const MIN_EVERY_ENTRIES: u64 = 1 << 15;
 /// A new segment takes several syncs, first at the leader and then at its followers. On slow disks, shorter segments
 /// would end before the next one is ready.
 const MIN_MEMBER_SEGMENT_BYTES: u64 = 16 * MIB;
+
+/// Heavy writes lengthen the interval by up to this much. The log has that twice, and its segments grow by a little.
+const MAX_BURST_BYTES: u64 = 28 * MIB;
+
+/// They do so only if the log could take this much.
+const AMPLE_BYTES: u64 = 1 << 30;
 
 /// The share of the log in the file descriptors that connections cannot take.
 const MAX_SEGMENTS: u64 = 128;
@@ -79,13 +86,14 @@ impl Sizing {
         let has_long_log = self.has_long_log() || load.has_flush;
         // A small store under heavy writes takes about ten snapshots a second at most.
         let data_bytes = load.data_bytes.max(load.log_bytes_per_s / 8);
-        let wanted_interval = if has_long_log {
-            (data_bytes / 4).saturating_mul(5).max(BASE_EVERY_BYTES)
-        } else {
-            (data_bytes / 4 * 3).max(MIN_SEGMENT_BYTES)
-        };
+        let calm_interval =
+            (data_bytes / 4 * 3).max(if has_long_log { BASE_EVERY_BYTES } else { MIN_SEGMENT_BYTES });
         // A log holds up to three intervals.
         let spare_bytes = self.spare_log_bytes(load.data_bytes.saturating_mul(3));
+        // With ample space, an interval covers a second of writes.
+        let max_burst_bytes = if has_long_log || spare_bytes < AMPLE_BYTES { 0 } else { MAX_BURST_BYTES };
+        let burst_bytes = load.log_bytes_per_s.saturating_sub(calm_interval).min(max_burst_bytes);
+        let wanted_interval = calm_interval + burst_bytes;
         let interval = wanted_interval.min((spare_bytes / 3).max(BASE_EVERY_BYTES));
         // On a disk, a snapshot is not worth its writes before the log is as long as the store.
         let max_interval =
@@ -96,13 +104,16 @@ impl Sizing {
         let segment_bytes = if long_segment_bytes > MAX_SEGMENT_BYTES {
             configured.segment_bytes.unwrap_or(long_segment_bytes)
         } else {
-            self.segment_bytes((data_bytes / 16).max(load.log_bytes / if has_long_log { 8 } else { 48 }))
+            let of_log = load.log_bytes / if has_long_log { 8 } else { 48 };
+            self.segment_bytes((data_bytes / 16).max(burst_bytes / 7).max(of_log))
         };
         let memory = if has_long_log { self.container() } else { self.scale_bytes(load.max_bytes) };
         // The index holds two intervals.
         let index_bytes = memory / if load.has_flush { 8 } else { 32 };
         let every_entries = (index_bytes / INDEX_ENTRY_BYTES).clamp(MIN_EVERY_ENTRIES, MAX_EVERY_ENTRIES);
         let is_bounded = !has_long_log && interval == wanted_interval;
+        // The writes during a snapshot get no more room, because that snapshot takes no longer.
+        let log_bytes = 3 * every_bytes - burst_bytes.min(every_bytes);
         DiskSizes {
             segment_bytes,
             every_bytes,
@@ -117,8 +128,8 @@ impl Sizing {
             catch_up_bytes: self
                 .spare_log_bytes(snapshot_space_bytes(load.data_bytes))
                 .min(MAX_SEGMENTS * segment_bytes),
-            max_log_bytes: (is_bounded || self.is_on_tmpfs).then(|| 3 * every_bytes + segment_bytes),
-            max_segment_files_bytes: is_bounded.then(|| 3 * every_bytes + 4 * segment_bytes),
+            max_log_bytes: (is_bounded || self.is_on_tmpfs).then(|| log_bytes + segment_bytes),
+            max_segment_files_bytes: is_bounded.then(|| log_bytes + 4 * segment_bytes),
         }
     }
 
@@ -256,10 +267,27 @@ mod tests {
         let member = member(1_000 * GIB, 900 * GIB);
         assert_eq!(
             [400 * MIB, 4 * GIB, 32 * GIB].map(|data| interval(member, data)),
-            [512 * MIB, 5 * GIB, 40 * GIB]
+            [512 * MIB, 3 * GIB, 24 * GIB]
         );
         let single = Sizing { has_peers: false, ..member };
         assert_eq!([400 * MIB, 4 * GIB].map(|data| interval(single, data)), [300 * MIB, 3 * GIB]);
+    }
+
+    #[test]
+    fn heavy_writes_add_at_most_64_mib_and_only_on_an_ample_disk() {
+        let ample = Sizing { has_peers: false, ..member(1_000 * GIB, 900 * GIB) };
+        let (tight, tmpfs) =
+            (Sizing { log_space_bytes: GIB, ..ample }, Sizing { is_on_tmpfs: true, ..ample });
+        for data_bytes in [0, 10 * MIB, 100 * MIB] {
+            let bound = |sizing: Sizing, log_bytes_per_s| {
+                let sizes = sizing.disk_sizes(&Load { data_bytes, log_bytes_per_s, ..Load::default() });
+                sizes.max_segment_files_bytes.unwrap()
+            };
+            let added = bound(ample, 200 * MIB) - bound(tight, 200 * MIB);
+            assert!((56 * MIB..=64 * MIB).contains(&added), "{added}");
+            assert_eq!(bound(tmpfs, 200 * MIB), bound(tight, 200 * MIB));
+            assert_eq!(bound(ample, MIB), bound(tight, 0));
+        }
     }
 
     /// Goal: `config show` asks for the sizes of a full store, which may have no limit.

@@ -82,7 +82,8 @@ impl Sizer {
         Load {
             data_bytes: state.peaks[0].max(state.peaks[1]),
             log_bytes: log.bytes,
-            log_bytes_per_s: state.log_bytes_per_s,
+            // A burst counts from its start, because a small store would take many snapshots in its first second.
+            log_bytes_per_s: state.log_bytes_per_s.max(log.appended_bytes - state.appended_bytes),
             is_short_of_memory: now < state.short_until,
             ..Load::default()
         }

@@ -39,7 +39,7 @@ fn run(server: &Server, line: &str) -> String {
     String::from_utf8(output.stdout).unwrap()
 }
 
-/// Goal: the files stay within five times the data plus 16 MiB, with two snapshots.
+/// Goal: the files stay within five times the data plus 16 MiB, with two snapshots. Heavy writes may add 64 MiB for a while.
 #[test]
 #[ignore = "long: `.ci/run test` runs it"]
 fn the_files_follow_the_data() {
@@ -49,8 +49,9 @@ fn the_files_follow_the_data() {
     assert!(disk_mib(&server) < 16);
     for step in 0..40 {
         link.set_pages(step * 256..(step + 1) * 256).unwrap();
-        assert!(disk_mib(&server) <= 5 * 16 + 16, "{} MiB", disk_mib(&server));
+        assert!(disk_mib(&server) <= 5 * 16 + 16 + 64, "{} MiB", disk_mib(&server));
     }
+    server.wait_until(|server| disk_mib(server) <= 5 * 16 + 16);
     // An operator gets no conflict with the snapshot that these writes have started.
     for command in ["compact", "snapshot take"].repeat(2) {
         link.set_pages(0..64 * 13).unwrap();
