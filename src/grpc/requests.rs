@@ -72,8 +72,14 @@ pub(super) fn scan(request: pb::ScanRequest, default: Consistency) -> Result<Lis
         limit @ 1..=MAX_SCAN_ITEMS => limit,
         _ => return Err(invalid(format!("limit must be at most {MAX_SCAN_ITEMS}"))),
     };
-    let scan =
-        KeyScan { database: Database::new(database)?, prefix: checked(prefix)?, cursor, limit, values };
+    let scan = KeyScan {
+        database: Database::new(database)?,
+        prefix: checked(prefix)?,
+        cursor,
+        limit,
+        values,
+        ..KeyScan::default()
+    };
     Ok(ListKeys { scan, kind: kind(r#type)?, order, consistency: consistency(asked, default)? })
 }
 

@@ -9,9 +9,10 @@ use super::server::store::now_ms;
 use super::server::write::no_database;
 use crate::commands::offline::{Offline, library_name};
 use crate::disk::Disk;
-use crate::model::{ClockOffset, Database, RegistryChange, Timestamp};
+use crate::model::limits::MAX_DEADLINE_MS;
+use crate::model::{ClockOffset, Database, Key, RegistryChange, Timestamp};
 use crate::rdb::{Head, Item, Origin};
-use crate::store::Store;
+use crate::store::{Entry, Store, Value};
 
 const SKIP_ADVICE: &str = "KVORUM_SKIP_UNSUPPORTED_KEYS=yes loads the rest";
 
@@ -136,10 +137,20 @@ fn remove_key(store: &mut Offline, head: &Head, now: Timestamp) {
 }
 
 fn add_key(store: &mut Offline, database: u64, item: Item<'_>, now: Timestamp) -> Result<(), String> {
-    let commands = match item {
-        Item::Skipped(_, reason) => return Err(reason),
-        item => commands(&item),
-    };
-    let database = Database::new(database).map_err(|_| no_database())?;
-    commands.iter().try_for_each(|words| store.run(database, words, now))
+    let database = Database::new(database).map_err(|_| no_database());
+    match item {
+        Item::Skipped(_, reason) => Err(reason),
+        // A command takes several times as long. It still gives the error for a bad name, and checks the elements of a collection.
+        Item::String(head, string) if let Ok(key) = Key::new(head.key.clone()) => {
+            let deadline = head.deadline.map(|deadline| deadline.min(Timestamp(MAX_DEADLINE_MS)));
+            let entry = Entry { value: Value::String(string.to_vec().into()), deadline };
+            Offline::check_size(&entry)?;
+            store.insert(&key.in_database(database?), entry);
+            Ok(())
+        }
+        item => {
+            let database = database?;
+            commands(&item).iter().try_for_each(|words| store.run(database, words, now))
+        }
+    }
 }

@@ -73,6 +73,12 @@ pub(crate) fn prefix(pattern: &[u8]) -> &[u8] {
     pattern.get(..end.unwrap_or(pattern.len())).unwrap_or_default()
 }
 
+/// A text that every match has behind its [`prefix`]. It may be empty.
+pub(crate) fn infix(pattern: &[u8]) -> &[u8] {
+    let plain = pattern.split(|byte| matches!(byte, b'[' | b'\\')).next().unwrap_or_default();
+    plain.split(|byte| matches!(byte, b'*' | b'?')).skip(1).max_by_key(|text| text.len()).unwrap_or_default()
+}
+
 /// A printable pattern for the texts that begin with `prefix`. A `?` stands for each byte that cannot be printed.
 pub(crate) fn starting_with(prefix: &[u8]) -> String {
     let mut pattern = String::new();
@@ -92,6 +98,14 @@ pub(crate) fn starting_with(prefix: &[u8]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    proptest::proptest! {
+        #[test]
+        fn every_match_has_the_infix(pattern in r"[ab*?\[\]^\\]{0,6}", text in "[ab*]{0,4}") {
+            let infix = str::from_utf8(infix(pattern.as_bytes())).unwrap();
+            proptest::prop_assert!(text.contains(infix) || !matches(pattern.as_bytes(), text.as_bytes()));
+        }
+    }
 
     #[test]
     fn patterns_match_as_in_redis() {

@@ -8,28 +8,46 @@ use super::accounts::Rights;
 use super::state::Store;
 use crate::model::limits::{MAX_SCAN_BYTES, MAX_SCAN_ITEMS, MAX_SCAN_SLOTS};
 use crate::model::{
-    Access, Database, Denial, Item, Key, Kind, Listing, Principal, Query, Role, Slot, Timestamp, Version,
+    Access, Database, Denial, Item, Key, Kind, Listing, Principal, Query, Role, Timestamp, Version, glob,
 };
 use crate::store::keyspace::Record;
 
+/// A longer key is not searched for an infix, because the search holds the lock of the store.
+const MAX_SEARCHED_BYTES: usize = 128;
+
 /// Asks for a page of the keys of a database.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct KeyScan {
     pub(crate) database: Database,
     /// 0, or the cursor of the page before.
     pub(crate) cursor: u64,
     pub(crate) limit: usize,
     pub(crate) prefix: Bytes,
+    /// The page may leave out the keys without this text. That of another shard does not.
+    pub(crate) infix: Bytes,
     /// Whether strings come with their values.
     pub(crate) values: bool,
 }
 
 impl KeyScan {
+    /// A scan that finds at least the keys that match a pattern.
+    pub(crate) fn of_pattern(database: Database, cursor: u64, limit: usize, pattern: &[u8]) -> KeyScan {
+        let [prefix, infix] = [glob::prefix(pattern), glob::infix(pattern)].map(Bytes::copy_from_slice);
+        KeyScan { database, cursor, limit, prefix, infix, values: false }
+    }
+
     /// The scan that a query is, if it is one.
     pub(crate) fn from_query(query: &Query) -> Option<KeyScan> {
         let Query::Scan { cursor, limit, prefix, values } = query else { return None };
         let (cursor, limit, values) = (*cursor, *limit, *values);
-        Some(KeyScan { database: Database::DEFAULT, cursor, limit, prefix: prefix.clone(), values })
+        Some(KeyScan {
+            database: Database::DEFAULT,
+            cursor,
+            limit,
+            prefix: prefix.clone(),
+            values,
+            infix: Bytes::new(),
+        })
     }
 }
 
@@ -79,7 +97,7 @@ impl Sight<'_> {
         let (slots, end) = self.next_slots(scan.cursor);
         let limit = scan.limit.clamp(1, MAX_SCAN_ITEMS);
         let (mut items, mut bytes, mut next) = (Vec::new(), 0, slots.end);
-        for (at, record) in self.records(slots, &scan.prefix) {
+        for (at, record) in self.records(slots, &scan.prefix, &scan.infix) {
             let key = Key::new(Bytes::copy_from_slice(record.key())).expect("stored keys were checked");
             let item = item(key.in_database(self.database), &record, scan.values);
             bytes += item.bytes();
@@ -97,7 +115,7 @@ impl Sight<'_> {
     pub(crate) fn visit_keys(&self, cursor: u64, prefix: &[u8], mut visit: impl FnMut(&[u8])) -> Option<u64> {
         let (slots, end) = self.next_slots(cursor);
         let next = slots.end;
-        self.records(slots, prefix).for_each(|(_, record)| visit(record.key()));
+        self.records(slots, prefix, b"").for_each(|(_, record)| visit(record.key()));
         (next < end).then_some(u64::from(next))
     }
 
@@ -108,15 +126,34 @@ impl Sight<'_> {
         (start..start.saturating_add(MAX_SCAN_SLOTS as u32).min(end), end)
     }
 
-    fn records(&self, slots: Range<u32>, prefix: &[u8]) -> impl Iterator<Item = (u32, Record<'_>)> {
+    fn records(
+        &self,
+        slots: Range<u32>,
+        prefix: &[u8],
+        infix: &[u8],
+    ) -> impl Iterator<Item = (u32, Record<'_>)> {
         let keyspace = self.store.databases.get(self.database);
-        slots.filter_map(move |at| {
-            let record = keyspace?.records.at(keyspace?.slots.get(Slot(at))?);
-            let key = record.key();
-            (key.starts_with(prefix) && !record.is_expired(self.now) && self.sees(key))
-                .then_some((at, record))
-        })
+        keyspace.into_iter().flat_map(move |keyspace| keyspace.in_slots(slots.clone())).filter(
+            move |(_, record)| {
+                let key = record.key();
+                begins_with(key, prefix)
+                    && may_contain(key, infix)
+                    && !record.is_expired(self.now)
+                    && self.sees(key)
+            },
+        )
     }
+}
+
+/// Most keys differ in an early byte, and a call of `memcmp` would take longer than all other work on them.
+fn begins_with(text: &[u8], prefix: &[u8]) -> bool {
+    text.len() >= prefix.len() && text.iter().zip(prefix).all(|(one, other)| one == other)
+}
+
+fn may_contain(key: &[u8], infix: &[u8]) -> bool {
+    infix.is_empty()
+        || key.len() > MAX_SEARCHED_BYTES
+        || key.windows(infix.len()).any(|part| begins_with(part, infix))
 }
 
 pub(super) fn item(key: Key, record: &Record<'_>, with_value: bool) -> Item {

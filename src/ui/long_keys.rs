@@ -21,8 +21,14 @@ pub(super) async fn expand(gate: &Gate, visit: &mut Visit) -> Result<(), Error> 
 
 async fn find(gate: &Gate, visit: &Visit, start: &[u8], digest: &str) -> Result<Option<Key>, Error> {
     let (keys, database) = (&gate.kv()?.keys, visit.query.database()?);
-    let mut scan =
-        KeyScan { database, cursor: 0, limit: MAX_SCAN_ITEMS, prefix: start.to_vec().into(), values: false };
+    let mut scan = KeyScan {
+        database,
+        cursor: 0,
+        limit: MAX_SCAN_ITEMS,
+        prefix: start.to_vec().into(),
+        values: false,
+        ..KeyScan::default()
+    };
     let mut consistency = Consistency::Linearizable;
     loop {
         let (page, _) = keys.list(&visit.caller, &scan, consistency).await?;

@@ -28,8 +28,8 @@ pub(crate) fn keys(keys: &Keys) -> Result<Exit, Failure> {
     while left > 0 {
         // Keys of other types count towards the limit of a page.
         let limit = if keys.kind.is_some() { PAGE } else { left.min(PAGE) };
-        let page = page(keys, limit, cursor.as_deref())?;
-        let mut items = entries(&page);
+        let mut page = page(keys, limit, cursor.as_deref())?;
+        let mut items = entries(&mut page);
         items.truncate(usize::try_from(left).unwrap_or(usize::MAX));
         collections +=
             items.iter().filter(|item| item["type"].as_str().is_some_and(|kind| kind != "string")).count();
@@ -50,12 +50,12 @@ pub(crate) fn keys(keys: &Keys) -> Result<Exit, Failure> {
 }
 
 /// The keys of a page, and its folders in their places between them.
-fn entries(page: &Value) -> Vec<Value> {
+fn entries(page: &mut Value) -> Vec<Value> {
     let list = |name: &str| page[name].as_array().into_iter().flatten();
     let mut entries = Vec::from_iter(list("prefixes").map(|name| json!({ "prefix": name })));
     entries.extend(list("prefixes_base64").map(|name| json!({ "prefix_base64": name })));
     let has_folders = !entries.is_empty();
-    entries.extend(list("items").cloned());
+    entries.extend(page["items"].as_array_mut().map(std::mem::take).unwrap_or_default());
     if has_folders {
         entries.sort_by_cached_key(|entry| {
             let field = |name: &str| match entry[name].as_str() {

@@ -135,10 +135,8 @@ fn page(
     leader: &Leader<'_>,
 ) -> Result<(Found, Option<u64>), Failure> {
     view.locate_all(database, glob::prefix(options.pattern))?;
-    let prefix = glob::prefix(options.pattern).to_vec().into();
-    let stored = view.stored_database(database);
     let scan =
-        KeyScan { database: stored, cursor: options.cursor, limit: options.count, prefix, values: false };
+        KeyScan::of_pattern(view.stored_database(database), options.cursor, options.count, options.pattern);
     let listing = (leader.list)(&scan);
     let mut candidates: Vec<_> =
         listing.items.into_iter().map(|(item, _)| item.key.in_database(database)).collect();

@@ -58,6 +58,15 @@ impl Double {
     }
 
     fn push_shortest(&mut self, magnitude: f64) -> fmt::Result {
+        let mut buffer = zmij::Buffer::new();
+        let plain = buffer.format_finite(magnitude);
+        // Redis lays out most scores as this quicker library does.
+        if let Some((_, decimals)) = plain.split_once('.')
+            && !decimals.contains('e')
+            && (decimals.len() < 7 || (1e-3..1e4).contains(&magnitude))
+        {
+            return self.write_str(plain);
+        }
         let mut scientific = Double::default();
         write!(scientific, "{magnitude:e}")?;
         let parts = str::from_utf8(scientific.as_bytes()).ok().and_then(|text| text.split_once('e'));

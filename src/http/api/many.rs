@@ -75,6 +75,7 @@ impl Many {
             cursor: cursor.checked(self.0.kv()?.is_sharded())?,
             limit: limit.0.0,
             values: values.0,
+            ..KeyScan::default()
         };
         let list = ListKeys { scan, kind: kind.0, order, consistency: self.0.consistency(consistency.0) };
         Ok(Encoded(coding, self.0.kv()?.watches.scan_with_position(&caller, list).await?.into()))

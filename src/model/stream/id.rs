@@ -1,5 +1,6 @@
 //! The id of a stream entry.
 
+use core::fmt::NumBuffer;
 use std::fmt;
 use std::ops::RangeInclusive;
 
@@ -68,11 +69,17 @@ impl StreamId {
         };
         StreamId::new(half(), half())
     }
+
+    /// As `to_string`, at a fraction of its cost.
+    pub(crate) fn text(self) -> String {
+        let (mut millis, mut sequence) = (NumBuffer::new(), NumBuffer::new());
+        [self.millis().format_into(&mut millis), "-", (self.0 as u64).format_into(&mut sequence)].concat()
+    }
 }
 
 impl fmt::Display for StreamId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}-{}", self.millis(), self.0 as u64)
+        f.write_str(&self.text())
     }
 }
 

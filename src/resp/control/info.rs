@@ -1,5 +1,6 @@
 //! INFO: the fields that clients, exporters and dashboards read, as far as they mean something here.
 
+use std::cell::LazyCell;
 use std::fmt::{Display, Write as _};
 use std::path::Path;
 use std::sync::atomic::Ordering::Relaxed;
@@ -12,6 +13,7 @@ use crate::allocator;
 use crate::clock::{Clock, SystemClock};
 use crate::commands::{Failure, Output, Request, all};
 use crate::model::{Database, NodeId, Principal, Rule};
+use crate::resp::Usage;
 use crate::resp::session::{Session, Shared, Totals};
 use crate::service::{ClusterView, Kv, PubSubStats, Stats, quantile};
 use crate::telemetry::network;
@@ -142,12 +144,13 @@ fn placement(kv: &Kv, lines: &mut Lines) {
 
 impl Report<'_> {
     fn text(&self, sections: &[&str]) -> String {
+        let usage = LazyCell::new(|| (self.shared.usage)());
         let text = |name: &&str| {
             let (first, rest) = name.split_at(if *name == "cpu" { 3 } else { 1 });
             let mut lines = Lines(format!("# {}{rest}\r\n", first.to_uppercase()));
             self.preamble(name, &mut lines);
             if let Some((kv, stats)) = &self.service {
-                self.section(name, kv, stats, &mut lines);
+                self.section(name, kv, stats, &|| *usage, &mut lines);
                 placeholders(name).for_each(|(field, value)| lines.add(field, value));
             }
             lines.0
@@ -173,17 +176,17 @@ impl Report<'_> {
         }
     }
 
-    fn section(&self, name: &str, kv: &Kv, stats: &Stats, lines: &mut Lines) {
+    fn section(&self, name: &str, kv: &Kv, stats: &Stats, usage: &dyn Fn() -> Usage, lines: &mut Lines) {
         let shared = self.shared;
         let totals = || shared.figures.since_reset(Totals::of(kv, stats));
         match name {
             "server" => server(shared, self.port, kv, stats, lines),
             "clients" => clients(shared, kv, lines),
-            "memory" => memory(shared, kv, self.database, stats, lines),
+            "memory" => memory(shared, kv, self.database, stats, usage().resident_bytes, lines),
             "persistence" => persistence(kv, stats, totals(), lines),
             "stats" => counters(shared, kv, totals(), lines),
             "replication" => replication(stats, self.cluster.as_ref().map(|(_, all)| all.as_slice()), lines),
-            "cpu" => processor(shared, lines),
+            "cpu" => processor(usage(), lines),
             "commandstats" => commands(shared, lines),
             "errorstats" => {
                 for (word, count) in shared.figures.errors() {
@@ -269,9 +272,8 @@ pub(super) fn reported_policy(kv: &Kv, database: Database) -> &'static str {
     }
 }
 
-fn memory(shared: &Shared, kv: &Kv, database: Database, stats: &Stats, lines: &mut Lines) {
+fn memory(shared: &Shared, kv: &Kv, database: Database, stats: &Stats, resident: u64, lines: &mut Lines) {
     let store = &stats.store;
-    let resident = (shared.usage)().resident_bytes;
     let peak = kv.peak_bytes().max(store.bytes);
     for (name, bytes) in [
         ("used_memory", store.bytes),
@@ -390,8 +392,7 @@ fn replication(stats: &Stats, replicas: Option<&[Other<'_>]>, lines: &mut Lines)
     lines.add("master_repl_offset", stats.node.commit_index);
 }
 
-fn processor(shared: &Shared, lines: &mut Lines) {
-    let usage = (shared.usage)();
+fn processor(usage: Usage, lines: &mut Lines) {
     lines.add("used_cpu_sys", format!("{:.6}", usage.system.as_secs_f64()));
     lines.add("used_cpu_user", format!("{:.6}", usage.user.as_secs_f64()));
 }

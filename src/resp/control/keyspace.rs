@@ -16,9 +16,8 @@ const SAMPLE: usize = 16;
 /// Comparisons of bytes, at worst, after which a search lets other connections run.
 pub(super) const STEPS_A_TURN: usize = 1 << 16;
 
-async fn page(session: &Session, cursor: u64, limit: usize, prefix: &[u8]) -> Result<Listing, Error> {
-    let scan =
-        KeyScan { database: session.database, cursor, limit, prefix: prefix.to_vec().into(), values: false };
+async fn page(session: &Session, cursor: u64, limit: usize, pattern: &[u8]) -> Result<Listing, Error> {
+    let scan = KeyScan::of_pattern(session.database, cursor, limit, pattern);
     let kv = session.shared.gate.kv()?;
     let mut caller = session.caller();
     // An undo covers one shard, also while another is down.
@@ -83,7 +82,7 @@ pub(super) async fn list(
     let mut count = 0;
     let mut cursor = Some(0);
     while let Some(at) = cursor {
-        let page = match page(session, at, MAX_SCAN_ITEMS, glob::prefix(pattern)).await {
+        let page = match page(session, at, MAX_SCAN_ITEMS, pattern).await {
             // Hash slots have moved since the first page.
             Err(Error::Conflict(_)) if at != 0 => {
                 (found, count, cursor) = (Output::new(output.protocol), 0, Some(0));
@@ -117,9 +116,9 @@ pub(super) async fn scan(
     output: &mut Output,
 ) -> Result<(), Failure> {
     let options @ ScanOptions { cursor, pattern, count, .. } = ScanOptions::parse(request)?;
-    let mut page = match page(session, cursor, count, glob::prefix(pattern)).await {
+    let mut page = match page(session, cursor, count, pattern).await {
         // SCAN may return a key twice, but must not miss one.
-        Err(Error::Conflict(_)) if cursor != 0 => page(session, 0, count, glob::prefix(pattern)).await?,
+        Err(Error::Conflict(_)) if cursor != 0 => page(session, 0, count, pattern).await?,
         page => page?,
     };
     page.items.retain(|(_, found)| options.wants(*found));
@@ -134,7 +133,7 @@ pub(super) async fn random(session: &Session, output: &mut Output) -> Result<(),
         Some(session.shared.gate.kv()?.keys.random_cursor(&session.caller(), session.database, luck)?);
     let mut is_second_round = cursor == Some(0);
     while let Some(at) = cursor {
-        let page = page(session, at, SAMPLE, b"").await?;
+        let page = page(session, at, SAMPLE, b"*").await?;
         if let Some((item, _)) = page.items.get((luck >> 32) as usize % page.items.len().max(1)) {
             output.bulk(item.key.as_bytes());
             return Ok(());

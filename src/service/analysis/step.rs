@@ -67,7 +67,14 @@ impl Keys {
     pub(crate) async fn analyze(&self, caller: &Requester, request: &Analyze) -> Result<Analysis, Error> {
         check_delimiter(&request.delimiter)?;
         let Analyze { database, cursor, mut consistency, .. } = *request;
-        let mut scan = KeyScan { database, cursor, limit: 0, prefix: request.prefix.clone(), values: false };
+        let mut scan = KeyScan {
+            database,
+            cursor,
+            limit: 0,
+            prefix: request.prefix.clone(),
+            values: false,
+            ..KeyScan::default()
+        };
         let (mut analysis, until) = (Analysis::default(), Instant::now() + STEP_TIME);
         let rules = self.node.registry().eviction_rules().clone();
         loop {

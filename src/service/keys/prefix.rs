@@ -69,6 +69,7 @@ impl Keys {
                 cursor: from,
                 limit: COUNTED_AT_ONCE,
                 values: false,
+                ..KeyScan::default()
             };
             let page = self.page(caller, &scan, from == 0).await?;
             tally.keys += page.items.len() as u64;
@@ -117,7 +118,8 @@ impl Keys {
         // With this mode, `undo` finds the deletion in the log.
         let level = boxed(self.shards.require_level(Level::ACCESS, "a listed deletion", until)).await;
         let mode = level.map_or(Mode::Each, |()| Mode::Prefix(prefix.len() as u32));
-        let mut scan = KeyScan { database, prefix, cursor, limit: REMOVED_AT_ONCE, values: false };
+        let mut scan =
+            KeyScan { database, prefix, cursor, limit: REMOVED_AT_ONCE, values: false, ..KeyScan::default() };
         let (mut keys, mut is_first) = (0, true);
         loop {
             let next = self.delete_page(caller, (&scan, mode), mem::take(&mut is_first), &mut keys).await;
@@ -163,7 +165,7 @@ impl Keys {
 
     /// The lowest keys of a deletion, if the prefix has an index. The cursor stays 0, because these keys will be gone.
     async fn indexed_page(&self, caller: &Requester, scan: &KeyScan) -> Result<Option<Listing>, Error> {
-        let KeyScan { database, prefix, limit, values, cursor } = scan.clone();
+        let KeyScan { database, prefix, limit, values, cursor, .. } = scan.clone();
         let scan =
             OrderedScan { database, prefix, delimiter: String::new(), from: Bytes::new(), limit, values };
         let is_indexed = timeout_at(self.half_time(), self.node.is_indexed(&caller.principal, &scan));

@@ -80,8 +80,14 @@ impl Keys {
         limit: usize,
         consistency: Consistency,
     ) -> Result<(Listing, Timestamp), Error> {
-        let mut scan =
-            KeyScan { database, cursor, limit, prefix: search.prefix().to_vec().into(), values: false };
+        let mut scan = KeyScan {
+            database,
+            cursor,
+            limit,
+            prefix: search.prefix().to_vec().into(),
+            values: false,
+            ..KeyScan::default()
+        };
         if search.is_prefix() {
             return self.list(caller, &scan, consistency).await;
         }

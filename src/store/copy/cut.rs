@@ -261,15 +261,15 @@ impl Cut {
             .frozen(database)
             .or_else(|| live.iter().find(|keyspace| self.origins[keyspace.database.index()] == database));
         let stop = end.min(start.saturating_add(u32::try_from(max_slots.max(1)).unwrap_or(u32::MAX)));
-        let (mut at, mut bytes) = (start, 0);
-        while at < stop && bytes < max_bytes.max(1) {
-            let record =
-                keyspace.and_then(|keyspace| Some(keyspace.records.at(keyspace.slots.get(Slot(at))?)));
-            at += 1;
-            if let Some(record) = record.filter(|record| self.is_unchanged(database, record)) {
-                bytes += record.key().len() + record.value().len();
-                let (lent, held) = (self.at_cut(database, &record), Held::of(&record));
-                visit(RecordRef { value: if held.is_some() { &[] } else { lent.value }, ..lent }, held);
+        let (mut at, mut bytes) = (stop, 0);
+        let records = keyspace.into_iter().flat_map(|keyspace| keyspace.in_slots(start..stop));
+        for (slot, record) in records.filter(|(_, record)| self.is_unchanged(database, record)) {
+            bytes += record.key().len() + record.value().len();
+            let (lent, held) = (self.at_cut(database, &record), Held::of(&record));
+            visit(RecordRef { value: if held.is_some() { &[] } else { lent.value }, ..lent }, held);
+            if bytes >= max_bytes {
+                at = slot + 1;
+                break;
             }
         }
         // Relaxed: writers hold the lock that this walk holds shared, which orders the two.

@@ -5,10 +5,12 @@
 //! overlap. Nothing depends on the result; a wrong guess costs a miss.
 
 use std::hint::black_box;
+use std::ops::Range;
 
 use super::cells::Address;
 use super::entries::Keyspace;
-use crate::model::{HashSlot, Touch};
+use super::record::Record;
+use crate::model::{HashSlot, Slot, Touch};
 
 /// Keys that are looked ahead at once: about as many misses as a core has in flight.
 pub(crate) const WINDOW: usize = 16;
@@ -17,6 +19,17 @@ pub(crate) const WINDOW: usize = 16;
 const LINE: usize = 64;
 
 impl Keyspace {
+    /// The records in a range of slots. Rewritten records lie anywhere, so this looks ahead at a window of them at a time.
+    pub(crate) fn in_slots(&self, slots: Range<u32>) -> impl Iterator<Item = (u32, Record<'_>)> {
+        slots.clone().filter_map(move |at| {
+            if ((at - slots.start) as usize).is_multiple_of(WINDOW) {
+                let ahead = |n| self.slots.get(Slot(at.saturating_add(n as u32))).unwrap_or(Address::NONE);
+                self.warm_cells(&std::array::from_fn(ahead));
+            }
+            Some((at, self.records.at(self.slots.get(Slot(at))?)))
+        })
+    }
+
     /// Looks ahead at entries that are to be touched, at most [`WINDOW`].
     pub(crate) fn warm_for_touch(&self, touches: &[Touch]) {
         let mut addresses = [Address::NONE; WINDOW];

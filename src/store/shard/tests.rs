@@ -125,7 +125,14 @@ fn one_shard_at_most_serves_a_key() {
     };
     assert_eq!(run(&mut target, chunk(&source, FIRST, 0)), DONE);
     assert_eq!((serving(&source, &target), set(&mut target, "{a}lock", None)), ([true, false], MISROUTED));
-    let scan = KeyScan { database: Database::DEFAULT, cursor: 0, limit: 9, prefix: "".into(), values: false };
+    let scan = KeyScan {
+        database: Database::DEFAULT,
+        cursor: 0,
+        limit: 9,
+        prefix: "".into(),
+        values: false,
+        ..KeyScan::default()
+    };
     assert_eq!(target.list(&Principal::Node, target.now(), &scan).unwrap().items, []);
 
     assert_eq!(run(&mut source, Operation::Freeze(FIRST)), DONE);

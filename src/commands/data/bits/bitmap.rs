@@ -97,8 +97,35 @@ fn split(string: &[u8], offsets: Range<usize>) -> (Range<usize>, &[[u8; 8]], Ran
 
 fn count_ones(string: &[u8], offsets: Range<usize>) -> usize {
     let (head, words, tail) = split(string, offsets);
-    let in_words: usize = words.iter().map(|word| u64::from_ne_bytes(*word).count_ones() as usize).sum();
-    in_words + head.chain(tail).filter(|offset| is_set(string, *offset)).count()
+    count_in_words(words) + head.chain(tail).filter(|offset| is_set(string, *offset)).count()
+}
+
+/// The method of Harley and Seal: adds eight rows of words bit by bit, and counts only the last carry. A binary for all
+/// processors has no instruction that counts bits, but vectors for these sums.
+fn count_in_words(words: &[[u8; 8]]) -> usize {
+    const LANES: usize = 4;
+    type Row = [u64; LANES];
+    let add = |sum: &mut Row, one: Row, other: Row| -> Row {
+        std::array::from_fn(|lane| {
+            let half = sum[lane] ^ one[lane];
+            let carry = sum[lane] & one[lane] | half & other[lane];
+            sum[lane] = half ^ other[lane];
+            carry
+        })
+    };
+    let count = |row: Row| row.iter().map(|word| word.count_ones() as usize).sum::<usize>();
+    let (blocks, rest) = words.as_chunks::<{ 8 * LANES }>();
+    let ([mut ones, mut twos, mut fours], mut eights) = ([[0; LANES]; 3], 0);
+    for block in blocks {
+        let row = |at: usize| std::array::from_fn(|lane| u64::from_ne_bytes(block[at * LANES + lane]));
+        let mut add_four = |at| {
+            let carries = (add(&mut ones, row(at), row(at + 1)), add(&mut ones, row(at + 2), row(at + 3)));
+            add(&mut twos, carries.0, carries.1)
+        };
+        eights += count(add(&mut fours, add_four(0), add_four(4)));
+    }
+    let in_rest: usize = rest.iter().map(|word| u64::from_ne_bytes(*word).count_ones() as usize).sum();
+    8 * eights + 4 * count(fours) + 2 * count(twos) + count(ones) + in_rest
 }
 
 fn find(string: &[u8], offsets: Range<usize>, bit: bool) -> Option<usize> {
@@ -279,6 +306,16 @@ mod tests {
                 assert_eq!(find(&string, start..end, true), ones.first().copied(), "{start}..{end}");
                 assert_eq!(find(&string, start..end, false), zeros.first().copied(), "{start}..{end}");
             }
+        }
+    }
+
+    #[test]
+    fn blocks_of_words_have_the_count_of_their_words() {
+        let words =
+            Vec::from_iter((0..200_u64).map(|n| (n * n).wrapping_mul(0x9e37_79b9_7f4a_7c15).to_le_bytes()));
+        for words in (0..words.len()).map(|length| &words[..length]).chain([&[[u8::MAX; 8]; 100][..]]) {
+            let ones: u32 = words.as_flattened().iter().map(|byte| byte.count_ones()).sum();
+            assert_eq!(count_in_words(words), ones as usize);
         }
     }
 

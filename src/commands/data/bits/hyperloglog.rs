@@ -5,7 +5,7 @@
 use bytes::Bytes;
 
 use super::registers::{REGISTERS, Register, Registers, Sketch};
-use super::{difference, estimate};
+use super::{counted, difference, estimate};
 use crate::commands::protocol::{Failure, Output, Request};
 use crate::commands::spec::{Family, row};
 use crate::model::{Expiry, Key};
@@ -46,20 +46,26 @@ fn pfadd(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Res
 }
 
 fn pfcount(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {
-    let mut registers = [0; REGISTERS];
-    if request.len() == 2 {
-        let sketch = sketch(view.string(&request.key(1)?)?)?;
-        if let Some(count) = sketch.cached_count() {
-            output.integer(count);
-            return Ok(());
-        }
-        sketch.merge_into(&mut registers)?;
+    let count = if request.len() == 2 {
+        let key = request.key(1)?;
+        view.string(&key)?.map_or(Ok(0), |string| count_one(&key, string))?
     } else {
+        let mut registers = [0; REGISTERS];
         merge(request, view, &mut registers)?;
-    }
+        estimate::count(&registers)
+    };
     view.spend(PASS_BYTES)?;
-    output.integer(estimate::count(&registers));
+    output.integer(count);
     Ok(())
+}
+
+fn count_one(key: &Key, string: &[u8]) -> Result<i64, Failure> {
+    let sketch = Sketch::parse(string)?;
+    let compute = || {
+        let mut registers = [0; REGISTERS];
+        sketch.merge_into(&mut registers).map(|()| estimate::count(&registers))
+    };
+    sketch.cached_count().map_or_else(|| counted::count(key, string, compute), Ok)
 }
 
 fn pfmerge(request: &Request<'_>, view: &mut View<'_>, output: &mut Output) -> Result<(), Failure> {

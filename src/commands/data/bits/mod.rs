@@ -2,6 +2,7 @@
 
 pub(super) mod bitfield;
 pub(super) mod bitmap;
+mod counted;
 mod difference;
 mod estimate;
 pub(super) mod hyperloglog;

@@ -14,6 +14,8 @@
 //!          1vvvvvll            up to 4 registers with a value from 1 to 32
 //! ```
 
+use std::ops::Range;
+
 use crate::commands::protocol::Failure;
 use crate::model::code::Code;
 
@@ -30,7 +32,7 @@ const SPARSE: u8 = 1;
 /// The flag in the last byte of the header.
 const STALE: u8 = 0x80;
 
-const DENSE_BYTES: usize = HEADER_BYTES + REGISTERS * REGISTER_BITS / 8;
+pub(super) const DENSE_BYTES: usize = HEADER_BYTES + REGISTERS * REGISTER_BITS / 8;
 
 /// A longer sparse string becomes dense, as with the default settings of Redis.
 const MAX_SPARSE_BYTES: usize = 3_000;
@@ -111,15 +113,30 @@ impl<'a> Sketch<'a> {
             raised.retain(|(index, value)| dense_value(self.body, *index) < *value);
             return Ok((!raised.is_empty()).then(|| self.dense(self.body, &raised)));
         }
-        let old = decode_sparse(self.body)?;
-        raised.extend(&old);
-        raised.sort_by_key(|(index, value)| (*index, u8::MAX - value));
-        raised.dedup_by_key(|(index, _)| *index);
-        if raised == old && !wants_dense {
+        let order = |(index, value): &Register| (*index, u8::MAX - value);
+        raised.sort_unstable_by_key(order);
+        if !self.is_sparse_below(&raised)? && !wants_dense {
             return Ok(None);
         }
+        raised.extend(decode_sparse(self.body)?);
+        raised.sort_by_key(order);
+        raised.dedup_by_key(|(index, _)| *index);
         let sparse = if wants_dense { None } else { self.sparse(&raised) };
         Ok(Some(sparse.unwrap_or_else(|| self.dense(&[], &raised))))
+    }
+
+    /// Whether one of these ascending registers has a lower value in the runs.
+    fn is_sparse_below(self, mut registers: &[Register]) -> Result<bool, Failure> {
+        let mut is_below = false;
+        visit_runs(self.body, |indexes, old| {
+            while let [(index, value), rest @ ..] = registers
+                && usize::from(*index) < indexes.end
+            {
+                is_below |= old < *value;
+                registers = rest;
+            }
+        })?;
+        Ok(is_below)
     }
 
     /// The same string with a stale count.
@@ -188,8 +205,19 @@ fn encode_zeros(string: &mut Vec<u8>, length: usize) {
 
 /// The ascending registers of a sparse body.
 fn decode_sparse(body: &[u8]) -> Result<Vec<Register>, Failure> {
+    let mut registers = Vec::with_capacity(body.len().min(REGISTERS));
+    visit_runs(body, |indexes, value| {
+        if value > 0 {
+            registers.extend(indexes.map(|index| (index as u16, value)));
+        }
+    })?;
+    Ok(registers)
+}
+
+/// Passes the indexes and the value of each run of a sparse body to `visit`.
+fn visit_runs(body: &[u8], mut visit: impl FnMut(Range<usize>, u8)) -> Result<(), Failure> {
     const CORRUPT: Failure = Failure::of("INVALIDOBJ Corrupted HLL object detected");
-    let (mut bytes, mut registers, mut next) = (body.iter().copied(), Vec::new(), 0);
+    let (mut bytes, mut next) = (body.iter().copied(), 0);
     while let Some(byte) = bytes.next() {
         let (value, length) = match byte {
             ..LONG_ZEROS => (0, usize::from(byte)),
@@ -202,12 +230,10 @@ fn decode_sparse(body: &[u8]) -> Result<Vec<Register>, Failure> {
         if end > REGISTERS {
             return Err(CORRUPT);
         }
-        if value > 0 {
-            registers.extend((next..end).map(|index| (index as u16, value)));
-        }
+        visit(next..end, value);
         next = end;
     }
-    if next == REGISTERS { Ok(registers) } else { Err(CORRUPT) }
+    if next == REGISTERS { Ok(()) } else { Err(CORRUPT) }
 }
 
 #[cfg(test)]

@@ -13,7 +13,7 @@ pub(super) fn visit(view: &mut View<'_>, bytes: usize) -> Result<(), Failure> {
 }
 
 pub(super) fn id(id: StreamId, output: &mut Output) {
-    output.bulk(id.to_string().as_bytes());
+    output.bulk(id.text().as_bytes());
 }
 
 pub(super) fn ids(ids: &[StreamId], output: &mut Output) {

@@ -182,7 +182,7 @@ impl ReplyMessage {
 
 impl ListRequest {
     pub(crate) fn encode(principal: Principal, scan: &KeyScan, digest: u64) -> ListRequest {
-        let KeyScan { database, cursor, limit, prefix, values } = scan.clone();
+        let KeyScan { database, cursor, limit, prefix, values, .. } = scan.clone();
         let work = Work::encode_read(principal, &Query::Scan { cursor, limit, prefix, values });
         ListRequest { work, database: database.number().into(), digest }
     }
@@ -218,8 +218,11 @@ impl ListReply {
 impl OrderedRequest {
     pub(crate) fn encode(principal: Principal, scan: &OrderedScan, digest: u64) -> OrderedRequest {
         let OrderedScan { database, prefix, delimiter, from, limit, values } = scan.clone();
-        let list =
-            ListRequest::encode(principal, &KeyScan { database, cursor: 0, limit, prefix, values }, digest);
+        let list = ListRequest::encode(
+            principal,
+            &KeyScan { database, cursor: 0, limit, prefix, values, ..KeyScan::default() },
+            digest,
+        );
         OrderedRequest { list, delimiter, from }
     }
 
