@@ -1,17 +1,21 @@
 #!/usr/bin/env python3
-"""Draws the chart of the benchmarks page from its table "Without pipelining". With --check it only compares them."""
+"""Draws the chart of the benchmarks page from the table "Without pipelining" in RESULTS.md.
+
+With --check it only compares them.
+"""
 
 import pathlib
 import re
 import sys
 
 PAGE = pathlib.Path(__file__).resolve().parents[2] / "src/docs/benchmarks.md"
+RESULTS = pathlib.Path(__file__).with_name("RESULTS.md")
 # The length of Valkey's bar.
 COLUMNS = 20
 
 
-def draw(page):
-    section = page.split("## Without pipelining")[1].split("\n## ")[0]
+def draw(results):
+    section = results.split("## Without pipelining")[1].split("\n## ")[0]
     lines = [line for line in section.splitlines() if line.startswith("|")][2:]
     rows = [[cell.strip(" *").replace("`", "") for cell in line.split("|")[1:-1]] for line in lines]
     width = max(len(work) for work, *_, ratio, _ in rows if ratio)
@@ -26,7 +30,7 @@ def draw(page):
 
 if __name__ == "__main__":
     page = PAGE.read_text()
-    drawn, count = re.subn(r"(?s)(?<=```text\n).*?(?=\n```)", "\n".join(draw(page)), page, count=1)
+    drawn, count = re.subn(r"(?s)(?<=```text\n).*?(?=\n```)", "\n".join(draw(RESULTS.read_text())), page, count=1)
     assert count == 1, "the page has no chart"
     if sys.argv[1:] != ["--check"]:
         PAGE.write_text(drawn)
