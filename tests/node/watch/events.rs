@@ -118,7 +118,7 @@ fn wrong_requests_are_rejected() {
             ("key=", "empty"),
             ("after=17", "after: invalid position"),
             ("after=", "after: invalid position"),
-            ("values=2", "true or false"),
+            ("values=2", "true, false, 1 or 0"),
             ("keys=a", "unknown query parameter"),
         ] {
             let problem = reject(query, &[]).problem(400, "invalid-argument");
