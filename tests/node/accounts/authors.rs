@@ -1,4 +1,4 @@
-//! Who has removed a key.
+//! The author of a removal.
 
 use std::sync::Barrier;
 
