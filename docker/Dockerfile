@@ -63,7 +63,7 @@ RUN groupadd --system --gid 999 redis \
     && install -d -m 0755 -o root -g root /etc/redis /etc/valkey \
     && chmod g-s /etc/redis /etc/valkey \
     && install -d -m 1777 -o redis -g redis /data
-ARG VERSION=0.6.0
+ARG VERSION=0.7.0
 ARG REVISION=unknown
 ARG SOURCE=unknown
 LABEL org.opencontainers.image.title="Kvorum" \
@@ -84,7 +84,7 @@ CMD ["redis-server"]
 
 # The last stage is the default target.
 FROM gcr.io/distroless/cc-debian13:nonroot
-ARG VERSION=0.6.0
+ARG VERSION=0.7.0
 ARG REVISION=unknown
 ARG SOURCE=unknown
 LABEL org.opencontainers.image.title="Kvorum" \

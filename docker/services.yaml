@@ -95,7 +95,7 @@ services:
       KVORUM_PEER__LISTEN: 0.0.0.0:7000
       KVORUM_UNDO_COMMAND: &undo-command ${KVORUM_COMPOSE_COMMAND:-docker compose} run --rm undo{shard}
       # The rules and prefixes of an admin stay, as long as the next three do not change.
-      # A cache never evicts the known queues and locks: see src/docs/memory.md#queues-and-locks. Empty: no rules.
+      # A cache never evicts the known queues and locks: see src/docs/eviction.md#queues-and-locks. Empty: no rules.
       KVORUM_EVICTION_RULES: >-
         ${KVORUM_EVICTION_RULES-last collections,
         never prefix=queue:,

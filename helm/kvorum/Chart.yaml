@@ -3,8 +3,8 @@ name: kvorum
 description: A replicated in-memory key-value store whose keys, TTLs, evictions and locks stay true through failover
 type: application
 # Both follow the version of the program: a test holds them equal to Cargo.toml.
-version: 0.6.0
-appVersion: 0.6.0
+version: 0.7.0
+appVersion: 0.7.0
 kubeVersion: ">=1.27.0-0"
 keywords: [cache, database, key-value, lock, raft, redis]
 annotations:
@@ -12,6 +12,6 @@ annotations:
   artifacthub.io/license: Apache-2.0
   artifacthub.io/changes: |
     - kind: changed
-      description: The default image tag is 0.6.0
+      description: The default image tag is 0.7.0
     - kind: changed
-      description: A default install or upgrade runs no job
+      description: A new cluster evicts nothing unless store.eviction names a policy

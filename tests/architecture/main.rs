@@ -69,17 +69,18 @@ fn secrets_are_hidden_from_debug() {
 }
 
 #[test]
-fn config_keys_stand_in_the_documents() {
-    check(|project| papers::check_keys(project, kvorum::config::KEYS));
+fn the_generated_tables_are_current() {
+    if std::env::var_os("UPDATE_GOLDEN").is_none() {
+        return check(papers::check_tables);
+    }
+    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+    for (path, text) in papers::generate(&Project::load(root)) {
+        std::fs::write(root.join(path), text).expect("the page is writable");
+    }
 }
 
 #[test]
-fn exit_codes_stand_in_the_documents() {
-    check(papers::check_exit_codes);
-}
-
-#[test]
-fn metric_names_stand_in_the_documents() {
+fn metric_names_stand_in_their_table() {
     check(papers::check_metrics);
 }
 

@@ -171,7 +171,7 @@ def check_mounts(objects):
 
 def check_configuration(objects):
     """The nodes' file holds only known settings. Another test keeps the table of settings equal to the code."""
-    page = (ROOT / "src/docs/configuration.md").read_text().split("<!-- config keys: begin -->")[1]
+    page = (ROOT / "src/docs/tables/settings.md").read_text()
     known = set(re.findall(r"^\| `(\w+\.\w+)` \|", page, re.MULTILINE))
     for (kind, name), thing in objects.items():
         if kind == "ConfigMap" and "kvorum.toml" in thing.get("data", {}):

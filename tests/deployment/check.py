@@ -4,7 +4,7 @@
     python check.py grafana       the version for Compose fits the schema, honours its anonymous role, and needs no plugins
     python check.py rules         each alert has a runbook and test cases
 
-The list of metrics is the table in src/docs/metrics.md, which a test of its own holds equal to the code.
+The list of metrics is src/docs/tables/metrics.md, which a test of its own holds equal to the code.
 """
 
 import functools
@@ -22,6 +22,7 @@ from dashboards.dimensions import Dimensions
 
 ROOT = pathlib.Path(__file__).parent.parent.parent
 PAGE = ROOT / "src/docs/metrics.md"
+TABLE = ROOT / "src/docs/tables/metrics.md"
 RUNBOOKS = ROOT / "src/docs/runbooks.md"
 DASHBOARDS = ROOT / "helm/kvorum/files/dashboards"
 RULES = ROOT / "helm/kvorum/files/rules.yaml"
@@ -39,7 +40,7 @@ ANONYMOUS_EDITOR_UNTIL = "13.1.3"
 
 def documented_series():
     """The name, the type and the labels of each series in the table of metrics."""
-    table = PAGE.read_text().split("<!-- metrics: begin -->")[1].split("<!-- metrics: end -->")[0]
+    table = TABLE.read_text()
     for row in re.findall(r"^\| `(\w+)` \| (\w+) \| (.*?) \|", table, re.MULTILINE):
         name, kind, labels = row
         labels = OWN_LABELS | set(re.findall(r"\w+", labels))

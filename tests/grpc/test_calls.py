@@ -7,6 +7,7 @@ from pathlib import Path
 
 import grpc
 import pytest
+from election import Election
 from google.protobuf.json_format import MessageToDict
 from kvorum.v1 import kv_pb2 as pb
 
@@ -351,11 +352,16 @@ def test_reflection(nodes, version):
     assert b"kvorum.v1.Kv" in response
 
 
-def test_the_election_of_the_manual(nodes, kv):
+def test_the_program_of_the_manual(kv, capsys):
     page = (Path(__file__).parents[2] / "src/docs/grpc.md").read_text()
-    example = {}
-    exec(page.split("```python\n")[1].split("```")[0], example)
-    first, second, third = (example["Election"](nodes.kv(n), b"leader", b"%d" % n, 60_000) for n in range(3))
+    program = page.split("```python\n")[1].split("```")[0]
+    exec(program.replace('kv_pb2_grpc.KvStub(grpc.insecure_channel("127.0.0.1:8080"))', "kv"), {"kv": kv})
+    assert capsys.readouterr().out == "leading\n"
+
+
+def test_the_election(nodes, kv):
+    first, second, third = (Election(nodes.kv(n), b"leader", b"%d" % n, 60_000) for n in range(3))
+    assert not first.renew()
     tokens = [first.campaign()]
     with ThreadPoolExecutor() as pool:
         before = nodes.commands(1, "grpc", "set", "ok")

@@ -15,7 +15,7 @@
 {{- $values := .Values -}}
 {{- /* The nodes of such an image would ignore the values `store.*`. Beside a digest, the tag still names the version. */ -}}
 {{- if regexMatch "^v?0\\.[1-5]($|[^0-9])" (toString $values.image.tag) -}}
-{{- fail (printf "image.tag is %v, but this chart needs Kvorum 0.6 or later: set a newer tag, or use the chart of that version. Read UPGRADING.md before you upgrade its nodes" $values.image.tag) -}}
+{{- fail (printf "image.tag is %v, but this chart needs Kvorum 0.6 or later: set a newer tag, or use the chart of that version. Read \"Older data\" in the changelog of Kvorum before you upgrade its nodes" $values.image.tag) -}}
 {{- end -}}
 {{- $replicas := int $values.replicaCount -}}
 {{- if or (lt $replicas 0) (gt $replicas 31) (and (gt $replicas 0) (eq (mod $replicas 2) 0)) -}}

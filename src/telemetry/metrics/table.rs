@@ -1,5 +1,4 @@
-//! The table of all metrics: names, labels and descriptions. `src/docs/metrics.md` shows the same table to
-//! users.
+//! The table of all metrics: names, labels and descriptions. `src/docs/tables/metrics.md` is generated from it.
 
 /// The kind of a metric.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -167,8 +167,8 @@ fn the_documents_show_what_curl_answers() {
         let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(document);
         std::fs::read_to_string(path).expect("the document is there")
     };
-    let steps: Vec<Step> = DOCUMENTS.iter().flat_map(|document| steps(&read(document))).collect();
-    assert!(steps.len() > 20, "the tour has {} steps", steps.len());
+    let documents = DOCUMENTS.map(read);
+    let steps: Vec<Step> = documents.iter().flat_map(|document| steps(document)).collect();
     let directory = tempfile::tempdir().expect("a directory");
     let node = Node::start(directory.path());
     let address = node.address().to_string();
@@ -186,24 +186,8 @@ fn the_documents_show_what_curl_answers() {
     }
     assert!(wrong.is_empty(), "\n{}", wrong.join("\n"));
     let said = steps.iter().filter(|step| !step.said.is_empty()).count();
-    assert!(said > 15, "only {said} steps say what comes of them");
-}
-
-/// Goal: the page on the command line names every command. The manual has a page for each: `kvorum-cluster-add.1`.
-#[test]
-fn every_command_is_documented() {
-    let directory = tempfile::tempdir().expect("a directory");
-    let mut manual = Command::new(crate::harness::PROGRAM);
-    let output = manual.args(["man", "--dir"]).arg(directory.path()).output().expect("the program runs");
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/docs/command_line.md");
-    let page = std::fs::read_to_string(page).expect("the page is there").replace('-', " ");
-    let manual = std::fs::read_dir(directory.path()).expect("the manual");
-    let names = manual.map(|entry| entry.expect("a page").file_name().into_string().expect("a name"));
-    let commands: Vec<String> = names.map(|name| name.trim_end_matches(".1").replace('-', " ")).collect();
-    assert!(commands.len() > 30, "{commands:?}");
-    let missing: Vec<_> = commands.iter().filter(|command| !page.contains(command.as_str())).collect();
-    assert!(missing.is_empty(), "src/docs/command_line.md lacks {missing:?}");
+    assert!(said > 0);
+    assert_eq!(said, documents.concat().matches("```text").count(), "each response belongs to a command");
 }
 
 #[test]

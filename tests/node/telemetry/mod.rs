@@ -1,9 +1,8 @@
-//! The telemetry that nodes give other programs: metrics are correct, and a page names each of them.
+//! The telemetry that nodes give other programs: metrics, traces and their export.
 
 mod conventions;
 mod counts;
 mod export;
-mod page;
 mod protocol;
 mod receiver;
 mod scrape;

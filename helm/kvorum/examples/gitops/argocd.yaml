@@ -9,7 +9,7 @@ spec:
   project: default
   source:
     repoURL: https://git.example.com/platform/kvorum.git
-    targetRevision: v0.6.0
+    targetRevision: v0.7.0
     path: helm/kvorum
     helm:
       releaseName: kvorum

@@ -8,7 +8,7 @@ spec:
   interval: 1h
   url: https://git.example.com/platform/kvorum.git
   ref:
-    tag: v0.6.0
+    tag: v0.7.0
 ---
 apiVersion: helm.toolkit.fluxcd.io/v2
 kind: HelmRelease
