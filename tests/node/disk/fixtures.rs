@@ -22,7 +22,7 @@ use crate::harness::{Node, eventually, program, wait_for_value};
 use crate::redis_server::server::Server;
 
 /// Each archive, and its feature level.
-const ARCHIVES: [(&str, u16); 13] = [
+const ARCHIVES: [(&str, u16); 14] = [
     ("level-1", 1),
     ("level-2", 2),
     ("level-3", 3),
@@ -36,10 +36,11 @@ const ARCHIVES: [(&str, u16); 13] = [
     ("level-8-0.5.0", 8),
     ("level-8-71785147", 8),
     ("level-9-0.6.0", 9),
+    ("level-10-0.7.0", 10),
 ];
 
 /// The archives that also have two shards.
-const SHARDED_ARCHIVES: [&str; 9] = [
+const SHARDED_ARCHIVES: [&str; 10] = [
     "level-4-097e722",
     "level-5-fbadf58",
     "level-6-0.3.0",
@@ -49,16 +50,18 @@ const SHARDED_ARCHIVES: [&str; 9] = [
     "level-8-0.5.0",
     "level-8-71785147",
     "level-9-0.6.0",
+    "level-10-0.7.0",
 ];
 
 /// The archives that also have volumes of `redis-server` and a line of backups.
-const DEPLOYED_ARCHIVES: [&str; 6] = [
+const DEPLOYED_ARCHIVES: [&str; 7] = [
     "level-6-b1642af",
     "level-7-0.4.0",
     "level-7-75ef1ffc",
     "level-8-0.5.0",
     "level-8-71785147",
     "level-9-0.6.0",
+    "level-10-0.7.0",
 ];
 
 const JSON: [(&str, &str); 1] = [("Content-Type", "application/json")];
@@ -113,8 +116,22 @@ impl Fixture {
             assert_eq!(get(&format!("{path}/ttl")).json()["expires_at"], key["expires_at"], "{path}");
         }
         assert_eq!(get("/v1/kv?limit=1000").json()["items"].as_array().map(Vec::len), Some(keys.len()));
-        assert_eq!(get("/v1/cluster").json()["level"], Level::FLOOR.0);
+        assert_eq!(get("/v1/cluster").json()["level"], served_level(&self.expected));
     }
+
+    /// Checks why and by whom the recorded keys were removed. In `stopped`, the log no longer has these removals.
+    fn check_removals(&self, connection: &mut Connection) {
+        for removal in self.expected["removals"].as_array().into_iter().flatten() {
+            let problem = connection.send("GET", text(&removal["path"]), &[], b"").json();
+            assert_eq!(problem["gone"]["reason"], removal["reason"], "{problem}");
+            assert_eq!(problem["gone"]["by"], removal["by"], "{problem}");
+        }
+    }
+}
+
+/// Older data is raised to the floor. Only the archives above the floor name their level.
+fn served_level(expected: &Value) -> u64 {
+    expected["level"].as_u64().unwrap_or(0).max(Level::FLOOR.0.into())
 }
 
 /// Writes and removes a hash whose key no level below 9 can store.
@@ -152,19 +169,23 @@ fn start_shard(data: &Path, peer: &str) -> Node {
     Node::start_with(data, &[RESP[0], ("peer.listen", peer), ("cluster.seeds", peer)])
 }
 
-/// Goal: a directory opens whole and serves at the floor without a command. Only its first start warns that older versions
-/// can no longer open it.
+/// Goal: a directory opens whole and serves at the floor or above without a command. Only the start that raises it warns that
+/// older versions can no longer open it.
 #[test]
 fn data_directories_of_every_level_open_and_upgrade() {
-    assert!((1..=Level::FLOOR.0).all(|level| ARCHIVES.iter().any(|archive| archive.1 == level)));
+    assert!((1..=Level::LATEST.0).all(|level| ARCHIVES.iter().any(|archive| archive.1 == level)));
     for (archive, level) in series(ARCHIVES) {
         let fixture = Fixture::unpack(archive);
         for name in ["killed", "stopped"] {
             let data = fixture.directory.path().join(name);
             let cluster = read_json(&data.join("node.json"))["cluster"].take();
-            for raises in [level < Level::FLOOR.0, false] {
+            for is_first in [true, false] {
+                let raises = is_first && level < Level::FLOOR.0;
                 let mut node = Node::start_with(&data, &RESP);
                 let mut connection = fixture.check(&mut node, 0);
+                if is_first {
+                    fixture.check_removals(&mut connection);
+                }
                 assert_eq!(connection.send("GET", "/v1/cluster", &[], b"").json()["cluster"], cluster);
                 assert_eq!(connection.send("POST", "/v1/admin/compact", &JSON, b"").status, 200);
                 node.signal(Signal::KILL);
@@ -272,12 +293,12 @@ fn check_shards(nodes: &mut [Node; 2], expected: &Value) {
     }
 }
 
-/// Checks the recorded keys at a node of two even shards, and that both serve at the floor.
+/// Checks the recorded keys at a node of two even shards, and the level at which they serve.
 fn check_shard_keys(node: &mut Node, expected: &Value) {
     let mut link = Link::to_node(node);
     [LOW, HIGH].into_iter().for_each(|tag| write_long_key(&mut link, tag));
     check_replies(&mut link, expected);
-    assert_eq!(cluster(node)["level"], Level::FLOOR.0);
+    assert_eq!(cluster(node)["level"], served_level(expected));
 }
 
 /// Goal: any quorum of three directories serves all data at the floor, and the third member follows by the log or by a
