@@ -20,8 +20,8 @@ from ports import free_port
 from project import BUILD, ENVIRONMENT, HTTP_PORT, IMAGE, NAME, REDIS_PORT, ROOT, TIMEOUT_S, shell
 from transcript import GUIDE, Step, steps
 
-IN_CHECKOUT = ["start", "first_start", "connect", "http", "trial", "size", "queues", "backup", "undo", "monitor"]
-IN_CHECKOUT += ["upgrade"]
+IN_CHECKOUT = ["start", "first_start", "connect", "http", "trial", "size", "queues", "coordination"]
+IN_CHECKOUT += ["backup", "undo", "monitor", "upgrade"]
 IN_OWN_PROJECT = ["replace_redis", "three_nodes"]
 TRIAL_PORT = free_port()
 # The ports of the user's own project, which runs beside the cluster of the checkout.
@@ -48,6 +48,16 @@ REPLACEMENTS = {
     "my-key-id": backups.KEY_ID,
     "my-secret-key'": f"{backups.SECRET}'\nAWS_ENDPOINT_URL=http://bucket:8333",
 }
+
+
+def with_one_program(page):
+    """The Python examples of a page are parts of one program, which runs after its other steps."""
+    parts = [step for step in page if step.language == "python"]
+    if not parts:
+        return page
+    program = f"PYTHONPATH={ROOT}/openapi python3 -B - <<'END'\n{''.join(part.text for part in parts)}END"
+    output = "".join(part.output or "" for part in parts)
+    return [*(step for step in page if step not in parts), Step("sh", program, output)]
 
 
 class Terminal:
@@ -77,7 +87,7 @@ class Terminal:
             return subprocess.CompletedProcess(script, process.wait(), text, errors.read())
 
     def follow(self, page):
-        for step in steps(page):
+        for step in with_one_program(steps(page)):
             text = re.sub("|".join(map(re.escape, REPLACEMENTS)), lambda match: REPLACEMENTS[match[0]], step.text)
             if step.language == "yaml":
                 (self.directory / text.split()[1]).write_text(text)
