@@ -107,6 +107,10 @@ def filter_case(context, case):
     if len(str(query.get("cursor", ""))) > 10:
         # Only a cluster with shards has such cursors.
         return False
+    is_ordered = any(name in query for name in ("order", "delimiter", "start_after"))
+    if "cursor" in query and (is_ordered or str(query["cursor"]).startswith("k")):
+        # The cursor of an ordered listing encodes a key, so only a page can supply one.
+        return False
     if "ttl_ms" in query and str(query.get("keep_ttl")).lower() == "true":
         return False
     conditions = [str(headers[name]) for name in ("If-Match", "If-None-Match") if name in headers]

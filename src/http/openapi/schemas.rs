@@ -34,13 +34,13 @@ const CLOSED: [&str; 21] = [
 ];
 
 /// Fields of which there is exactly one.
-const ONE_OF: [(&str, [&str; 2]); 6] = [
-    ("Deadline", ["ttl_ms", "expires_at"]),
-    ("Grant", ["prefix", "prefix_base64"]),
-    ("PrefixDeletion", ["prefix", "prefix_base64"]),
-    ("Step_SetStep", ["value", "value_base64"]),
-    ("Step_ExpireStep", ["ttl_ms", "expires_at"]),
-    ("Step_CheckStep", ["version", "present"]),
+const ONE_OF: [(&str, &[&str]); 6] = [
+    ("Deadline", &["ttl_ms", "expires_at"]),
+    ("Grant", &["prefix", "prefix_base64"]),
+    ("PrefixDeletion", &["prefix", "prefix_base64"]),
+    ("Step_SetStep", &["value", "value_base64"]),
+    ("Step_ExpireStep", &["ttl_ms", "expires_at"]),
+    ("Step_CheckStep", &["version", "present", "value", "value_base64"]),
 ];
 
 /// Fields of which there is at most one.
@@ -65,7 +65,7 @@ pub(super) fn complete(schemas: &mut Value) {
         schemas[schema]["additionalProperties"] = json!(false);
     }
     for (schema, fields) in ONE_OF {
-        require(&mut schemas[schema], exactly_one(&fields));
+        require(&mut schemas[schema], exactly_one(fields));
     }
     let (schema, [a, b, c]) = AT_MOST_ONE_OF;
     let two = [[a, b], [a, c], [b, c]].map(|pair| json!({ "required": pair }));

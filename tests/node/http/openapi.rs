@@ -125,6 +125,19 @@ fn what_is_needed_stands_first() {
     }
 }
 
+/// Goal: a client that validates its requests can send each kind of check.
+#[test]
+fn each_field_of_a_check_is_an_alternative() {
+    let document: Value = serde_json::from_str(&kvorum::http::document()).expect("JSON");
+    let check = &document["components"]["schemas"]["Step_CheckStep"];
+    let groups = check["allOf"].as_array().expect("the groups of alternatives");
+    let alternatives = groups.iter().flat_map(|group| group["oneOf"].as_array().expect("alternatives"));
+    let named: Vec<_> = alternatives.map(|alternative| &alternative["required"][0]).collect();
+    for field in check["properties"].as_object().expect("fields").keys().filter(|field| *field != "op") {
+        assert!(named.iter().any(|name| *name == field), "no valid check has only {field}");
+    }
+}
+
 /// Goal: examples have the fields that their schemas have, no more and none of the required ones less.
 #[test]
 fn examples_fit_their_schemas() {
