@@ -202,6 +202,21 @@ def test_a_rejected_shard_ends_the_upgrade():
     assert key in against(sharded(2) | {key: failed}, shards=2)
 
 
+def test_the_check_of_the_login_asks_the_service():
+    """Goal: the job that runs before all others, and has no other step, knows where the nodes are."""
+    objects = against({}, shards=2, backup={"url": "s3://bucket/prefix"})
+    (login,) = containers_of(objects["Job", "kvorum-login-or-user-passwd"]["spec"]["template"])
+    (url,) = [variable["value"] for variable in login["env"] if variable["name"] == "KVORUM_URL"]
+    assert re.fullmatch(r"http://kvorum(\.[\w.-]+)?:8080", url), url
+
+
+def test_pods_can_be_replaced_by_hand():
+    """Goal: an override of the strategy leaves no field that Kubernetes rejects beside it, in any shard."""
+    strategy = {"type": "OnDelete"}
+    objects = sharded(2, overrides={"statefulSet": {"spec": {"updateStrategy": strategy}}})
+    assert [objects["StatefulSet", name]["spec"]["updateStrategy"] for name in SETS[:2]] == [strategy] * 2
+
+
 def test_only_new_settings_take_a_backup():
     """Goal: other upgrades displace no nightly backup, unless the volume is unbound or the first job unfinished."""
     backup = {"enabled": True}

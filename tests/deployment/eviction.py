@@ -83,6 +83,8 @@ def check_files_by_version():
     assert "settings.toml" not in plain["ConfigMap", "kvorum"]["data"]
     assert followed_key(plain) not in pinned["ConfigMap", "kvorum"]["data"]
     assert (followed_key(pinned), followed(pinned)["eviction"]) == ("settings.toml", "lru")
+    # A stopping node of this version would apply a file that the StatefulSet carries.
+    assert "kvorum-settings" not in pinned["StatefulSet", "kvorum"]["metadata"].get("annotations", {})
     assert "store.eviction=lru" in online("install", image={"tag": "0.6.0"}, store={"eviction": "noeviction"})
     try:
         online("install", image={"tag": "0.6.0"})

@@ -26,7 +26,7 @@ A container that runs one command. Takes the `root`, a `name`, the `url` of the 
 */}}
 {{- define "kvorum.step" -}}
 {{- $root := .root -}}
-{{- $env := list (dict "name" "KVORUM_URL" "value" .url) -}}
+{{- $env := list (dict "name" "KVORUM_URL" "value" (required (print "the step " .name " has no URL") .url)) -}}
 {{- $mounts := .mounts | default list -}}
 {{- if include "kvorum.logsIn" $root -}}
 {{- $env = append $env (dict "name" "XDG_CONFIG_HOME" "value" "/token") -}}
@@ -52,14 +52,14 @@ resources: {{ hasKey . "resources" | ternary dict $small | merge $resources | to
 {{/*
 A pod that logs in and runs commands in order: the image has no shell. Only the login sees the password, and the `steps` get a
 token with its `rights`, by default those of an admin. Takes the `root`, the `component` and the `restartPolicy`; and optionally the
-`ttl` of the login, further `volumes`, and `containers` that run last. With `ownLogin`, the only step logs in by itself.
+`url` and the `ttl` of the login, further `volumes`, and `containers` that run last. With `ownLogin`, the only step logs in by itself.
 */}}
 {{- define "kvorum.clientPod" -}}
 {{- $root := .root -}}
 {{- $steps := .steps -}}
 {{- $volumes := .volumes | default list -}}
 {{- if include "kvorum.logsIn" $root -}}
-{{- $urls := list -}}
+{{- $urls := compact (list .url) -}}
 {{- range $steps }}{{ $urls = append $urls .url }}{{ end -}}
 {{- $args := list (print "--name=" $root.Values.auth.adminName) "--password-file=/secrets/admin/password" (print "--ttl=" (.ttl | default "1h")) -}}
 {{- $mount := dict "name" "admin-password" "mountPath" "/secrets/admin" "readOnly" true -}}
