@@ -1,16 +1,16 @@
 //! Listings in the order of keys, and the changes between their pages.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use rand::rngs::Xoshiro256PlusPlus;
 use rand::{RngExt, SeedableRng};
 use serde_json::{Value, json};
 
 use super::support::{SMALL_BUFFER, position, put, run, send, set_all};
-use crate::harness::Node;
 use crate::harness::layout::{alone, layouts};
 use crate::harness::shards::{joined, places, rebalance};
+use crate::harness::{Node, eventually};
 
 fn protect(node: &Node, prefix: &str) {
     send(node, "PUT", "/v1/eviction/rules", &json!({ "class": "never", "prefix": prefix }));
@@ -72,6 +72,7 @@ fn advance(node: &Node, model: &mut BTreeMap<String, u64>, after: &str, until: &
 fn check_pages_beside_writes(nodes: &[&Node]) {
     let (mut model, mut reached) = (BTreeMap::new(), position(nodes[0]));
     let (is_done, mut connection) = (AtomicBool::new(false), nodes[0].connect());
+    let batches = AtomicUsize::new(0);
     let listings = std::thread::scope(|scope| {
         scope.spawn(|| {
             let mut random = Xoshiro256PlusPlus::seed_from_u64(7);
@@ -86,9 +87,12 @@ fn check_pages_beside_writes(nodes: &[&Node]) {
                 });
                 let body = json!({ "steps": Vec::from_iter(steps) }).to_string();
                 assert_eq!(connection.send("POST", "/v1/batch", &[], body.as_bytes()).status, 200);
+                batches.fetch_add(1, Ordering::Relaxed);
             }
         });
         let listings = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| {
+            // Listings of an empty prefix could all end before the first write.
+            eventually("the prefix has keys", || (batches.load(Ordering::Relaxed) >= 20).then_some(()));
             Vec::from_iter((0..12).map(|_| pages(nodes, "prefix=cfg/&order=key&limit=9")))
         }));
         is_done.store(true, Ordering::Relaxed);
