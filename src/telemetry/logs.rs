@@ -6,6 +6,7 @@ use std::str::FromStr;
 use std::sync::OnceLock;
 
 use parking_lot::Mutex;
+use tracing::Subscriber;
 use tracing_subscriber::filter::filter_fn;
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
@@ -93,23 +94,31 @@ pub(crate) fn start(config: &Config, file: Option<PathBuf>) -> Result<(), String
         append_to(file).map_err(|error| format!("cannot open the log file {}: {error}", file.display()))?;
     }
     let (filter, handle) = reload::Layer::new(config.filter()?);
+    // This fails only if logs were started before, as in tests.
+    if subscriber(filter, config.format, file).try_init().is_ok() {
+        let _ = STARTED.set(Started { level: Mutex::new(config.level.clone()), filter: handle });
+    }
+    Ok(())
+}
+
+/// The subscriber that writes the logs and converts the spans of traces.
+fn subscriber(
+    filter: reload::Layer<EnvFilter, Registry>,
+    format: Format,
+    file: Option<PathBuf>,
+) -> impl Subscriber + Send + Sync {
     let colours = file.is_none()
         && io::IsTerminal::is_terminal(&io::stderr())
         && std::env::var_os("NO_COLOR").is_none();
     let writer =
         move || file.as_ref().and_then(|file| append_to(file).ok()).unwrap_or_else(|| Box::new(io::stderr()));
     let logs = tracing_subscriber::fmt::layer().with_writer(writer);
-    let logs = match config.format {
+    let logs = match format {
         Format::Text => logs.with_ansi(colours).boxed(),
         Format::Json => logs.json().flatten_event(true).boxed(),
     };
     let logs = logs.with_filter(filter_fn(|metadata| metadata.target() != trace::TARGET));
-    let started = tracing_subscriber::registry().with(filter).with(logs).with(trace::layer()).try_init();
-    // This fails only if logs were started before, as in tests.
-    if started.is_ok() {
-        let _ = STARTED.set(Started { level: Mutex::new(config.level.clone()), filter: handle });
-    }
-    Ok(())
+    tracing_subscriber::registry().with(filter).with(logs).with(trace::layer())
 }
 
 /// Changes the level, in the form of [`Config::level`], until the process ends. Returns the former one.
@@ -126,7 +135,19 @@ pub(crate) fn set_level(level: &str) -> Result<String, String> {
 
 #[cfg(test)]
 mod tests {
+    use tracing::level_filters::LevelFilter;
+
     use super::*;
+
+    /// Goal: a line above the level costs one comparison. A write on three nodes passes hundreds of them in openraft.
+    #[test]
+    fn the_subscriber_knows_its_maximum_level() {
+        let (filter, handle) = reload::Layer::new(filter_of("info").expect("a level"));
+        let subscriber = subscriber(filter, Format::Text, None);
+        assert_eq!(subscriber.max_level_hint(), Some(LevelFilter::INFO));
+        handle.reload(filter_of("info,kvorum::raft=debug").expect("directives")).expect("a live subscriber");
+        assert_eq!(subscriber.max_level_hint(), Some(LevelFilter::DEBUG));
+    }
 
     #[test]
     fn levels_and_directives_are_taken_and_slips_refused() {

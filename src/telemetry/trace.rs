@@ -251,7 +251,8 @@ pub(super) fn layer<S: Subscriber + for<'a> LookupSpan<'a>>() -> impl Layer<S> {
         .with_target(false)
         .with_threads(false)
         .with_tracked_inactivity(false)
-        .with_filter(filter_fn(is_exported))
+        // Without a hint, the subscriber has no maximum level, and each debug line of a library costs a call.
+        .with_filter(filter_fn(is_exported).with_max_level_hint(Level::WARN))
 }
 
 /// Lines below the level of warnings stay out of traces: the audit trail has names and addresses of users.
