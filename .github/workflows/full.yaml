@@ -24,11 +24,13 @@ jobs:
       matrix:
         steps:
           - release install million portability
-          - advisories
+          - advisories doc
+          - deployment generated
           - repeat
           - debug pages
           - instructions
-          - upgrade calm faults simulate linearize fuzz
+          - upgrade
+          - calm faults simulate linearize fuzz
           - contract browser
           - libraries
           - planted
@@ -43,13 +45,16 @@ jobs:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with:
           persist-credentials: false
-      - run: rustup toolchain install 1.100 --profile minimal && rustup default 1.100
+      - run: rustup toolchain install 1.100 --profile minimal --component clippy && rustup default 1.100
       - name: Install micromamba
         run: |
           curl --fail --silent --show-error --location https://micro.mamba.pm/api/micromamba/linux-64/2.9.0 |
             sudo tar -xj -C /usr/local bin/micromamba
       - run: tests/containers/run
       - run: tests/bench/queues/run undo_workers
+        if: ${{ !cancelled() }}
+      - run: cargo clippy --profile quick --package kvorum-containers --all-targets -- -D warnings
+        if: ${{ !cancelled() }}
 
   bundle:
     runs-on: ubuntu-24.04

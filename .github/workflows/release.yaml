@@ -1,7 +1,8 @@
 # A tag such as v1.2.3 makes a release: two images for both architectures, the chart, the program, checksums and licences.
 #
-# Nothing is published until the gate has passed and all four images have stored a key. Each image carries an SBOM and its
-# provenance. In a public repository, GitHub then signs images, chart and files; `gh attestation verify` checks that.
+# Nothing is published until the gate and the step `deployment` have passed, and all four images have stored a key. Each
+# image carries an SBOM and its provenance. In a public repository, GitHub then signs images, chart and files;
+# `gh attestation verify` checks that.
 
 name: release
 
@@ -27,6 +28,11 @@ env:
 jobs:
   gate:
     uses: $/.github/workflows/test.yaml
+
+  deployment:
+    uses: $/.github/workflows/steps.yaml
+    with:
+      steps: deployment
 
   # Each architecture compiles on a machine of its own kind.
   build:
@@ -82,7 +88,7 @@ jobs:
           if-no-files-found: error
 
   publish:
-    needs: [gate, build]
+    needs: [gate, deployment, build]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     permissions:

@@ -22,6 +22,8 @@ jobs:
     timeout-minutes: 240
     env:
       STEPS: ${{ inputs.steps }}
+      # The nightly run reports every failure. In a call, `github.workflow` is the first caller.
+      KEEP_GOING: ${{ github.workflow == 'full' && 'yes' || '' }}
     steps:
       - name: Install Rust and micromamba
         run: |
@@ -34,12 +36,12 @@ jobs:
         shell: bash
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with:
-          # The step `upgrade` builds the last release.
+          # The step `upgrade` builds earlier releases.
           fetch-depth: 0
           persist-credentials: false
       - name: Run the steps
         run: |
           git config --global --add safe.directory '*'
           read -ra steps <<< "$STEPS"
-          .ci/run tools "${steps[@]}"
+          .ci/run ${KEEP_GOING:+--keep-going} tools "${steps[@]}"
         shell: bash

@@ -23,9 +23,9 @@ jobs:
       fail-fast: false
       matrix:
         steps:
-          - build test bugs
-          - fmt python deny lint doc deployment
-          - clients generated large grpc
+          - build bugs test
+          - fmt python chart deny lint
+          - clients grpc large
     uses: $/.github/workflows/steps.yaml
     with:
       steps: ${{ matrix.steps }}

@@ -20,9 +20,9 @@ PAGE = b"v" * (MIB // 16)
 NAMES = (f"page:{n}" for n in itertools.count())
 # An admin's command, and the limit and the policy after it. The files have a limit of 4 MiB.
 CLUSTERS = {
-    "a full cache": ("", 4 * MIB, "lru"),
+    "a full cache": ("--eviction lru", 4 * MIB, "lru"),
     "a full store that evicts nothing": ("--eviction noeviction", 4 * MIB, "noeviction"),
-    "a cache with a raised limit": ("--max-bytes 12MiB", 12 * MIB, "lru"),
+    "a cache with a raised limit": ("--eviction lru --max-bytes 12MiB", 12 * MIB, "lru"),
 }
 
 

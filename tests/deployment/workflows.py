@@ -41,7 +41,7 @@ def steps_of(file):
             assert job["with"]["steps"] == "${{ matrix.steps }}", f"{file}: {name} has no matrix of steps"
             yield from " ".join(job["strategy"]["matrix"]["steps"]).split()
             # The steps that precede those of every job.
-            yield from re.search(r"\.ci/run ([a-z ]*)", commands_of(job))[1].split()
+            yield from re.search(r"\.ci/run (?:\$\{.*?\} )?([a-z ]*)", commands_of(job))[1].split()
         elif step := re.search(rf"^step_{name}\(\) \{{\n(?:.*\n)*? *(.*)\n\}}", SCRIPT, re.MULTILINE):
             if re.search(rf"{re.escape(step[1])}( all)?$", commands_of(job), re.MULTILINE):
                 yield name

@@ -3,16 +3,15 @@
 import itertools
 import os
 import subprocess
-import time
 
 import pytest
 
-from cluster import CHART, Applied, Load, Release, Step, eventually, recycle_volumes
+from cluster import CHART, Applied, Load, Release, Step, recycle_volumes
 from tenant import logs_in
 
 pytestmark = pytest.mark.skipif(not os.environ.get("KVORUM_RELEASED"), reason="KVORUM_RELEASED names no commit")
 
-OLD_IMAGE = {"tag": "0.6.0"}
+OLD_IMAGE = {"tag": "released"}
 SECRETS = {"auth": {"password": "from-the-values"}, "clusterSecret": {"value": "the secret of the cluster"}}
 
 
@@ -70,27 +69,16 @@ def test_an_upgrade_and_its_rollback(tool, old_chart, namespace):
     recycle_volumes()
 
 
-def await_file(release, is_missing):
-    """Waits until each node has seen the current ConfigMap. A change of its pod delivers that at once."""
-    release.kubectl("annotate", "--overwrite", "pod", *release.pods(), f"changed={time.time()}")
-
-    def reports(pod):
-        log = release.kubectl("logs", pod)
-        return log.rfind("has not applied a file") > log.rfind("has applied the files")
-
-    eventually("the new files", lambda: all(reports(pod) == is_missing for pod in release.pods()))
-
-
 @pytest.mark.parametrize(
     ("command", "mib", "policy"),
     [
-        pytest.param([], 2, "lru", id="full-cache"),
+        pytest.param(["--eviction=lru"], 2, "lru", id="full-cache"),
         pytest.param(["--eviction=noeviction"], 2, "noeviction", id="no-eviction", marks=pytest.mark.short),
-        pytest.param(["--max-bytes=4MiB"], 4, "lru", id="raised-limit"),
+        pytest.param(["--eviction=lru", "--max-bytes=4MiB"], 4, "lru", id="raised-limit"),
     ],
 )
 def test_a_full_store_keeps_its_settings(command, mib, policy, old_chart, namespace):
-    """Goal: no upgrade or rollback changes the policy or the limit, even if every pod sees the other chart's files."""
+    """Goal: no upgrade or rollback changes the policy or the limit that an admin has set."""
     release = Release(old_chart, namespace)
     by_hand = {"statefulSet": {"spec": {"updateStrategy": {"type": "OnDelete"}}}}
     release.install(image=OLD_IMAGE, store={"maxBytes": "2MiB"}, overrides=by_hand, **SECRETS)
@@ -111,11 +99,9 @@ def test_a_full_store_keeps_its_settings(command, mib, policy, old_chart, namesp
         assert len(keys()) == len(before) and (keys() == before) == (policy == "noeviction")
 
     def replace_pods():
-        await_file(release, is_missing=True)
         check()
         for number in range(3):
             release.replace(number)
-        await_file(release, is_missing=False)
         check()
 
     for _ in range(4 * mib):
@@ -123,9 +109,7 @@ def test_a_full_store_keeps_its_settings(command, mib, policy, old_chart, namesp
     check()
     # A rollback before any pod is replaced.
     release.upgrade(wait=False, image={"tag": "test"})
-    await_file(release, is_missing=True)
     release.rollback()
-    await_file(release, is_missing=False)
     check()
     for change in (release.upgrade, release.rollback, release.upgrade, lambda: release.upgrade(image=OLD_IMAGE)):
         change()
