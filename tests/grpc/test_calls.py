@@ -2,8 +2,10 @@
 
 import json
 import subprocess
+import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from types import SimpleNamespace
 
 import grpc
 import pytest
@@ -223,6 +225,10 @@ def test_tokens_and_grants(nodes, kv):
     assert [item.key for item in shop.Scan(pb.ScanRequest()).items] == [b"shop:a"]
     assert list(shop.Scan(pb.ScanRequest(delimiter=":")).prefixes) == [b"shop:"]
     assert [event.key for event in events(stream)] == [b"shop:a"]
+    with fails("PERMISSION_DENIED", "forbidden"):
+        shop.Scan(pb.ScanRequest(prefix=b"priv"))
+    with fails("PERMISSION_DENIED", "forbidden"):
+        watch(shop, prefix=b"priv")
     nodes.api("DELETE", f"auth/tokens/{created['credential']['id']}")
     with fails("UNAUTHENTICATED", "unauthenticated"):
         events(stream)
@@ -357,6 +363,42 @@ def test_the_program_of_the_manual(kv, capsys):
     program = page.split("```python\n")[1].split("```")[0]
     exec(program.replace('kv_pb2_grpc.KvStub(grpc.insecure_channel("127.0.0.1:8080"))', "kv"), {"kv": kv})
     assert capsys.readouterr().out == "leading\n"
+
+
+class Silent:
+    """A stub whose node applies each write, and whose response never arrives."""
+
+    class Timeout(grpc.RpcError):
+        def code(self):
+            return grpc.StatusCode.DEADLINE_EXCEEDED
+
+    def __init__(self, kv):
+        self.kv = kv
+
+    def Put(self, request, timeout):
+        self.kv.Put(request, timeout=timeout)
+        raise Silent.Timeout
+
+
+def test_a_leader_renews_at_the_next_node(nodes, kv):
+    leader = Election([kv, nodes.kv(1)], b"renewed", b"me", 60_000)
+    token = leader.campaign()
+    leader.nodes[0] = Silent(kv)
+    assert leader.renew() and leader.is_leading()
+    assert get(kv, b"renewed").version == leader.version > token
+    put(kv, b"renewed", b"another")
+    leader.nodes.insert(0, Silent(kv))
+    assert not leader.renew() and not leader.is_leading()
+    assert get(kv, b"renewed").value == b"another"
+
+
+def test_a_leader_stops_before_its_lease_ends(kv, monkeypatch):
+    leader = Election(kv, b"lapsed", b"me", 60_000)
+    leader.campaign()
+    assert leader.is_leading()
+    later = time.monotonic() + 59
+    monkeypatch.setattr("election.time", SimpleNamespace(monotonic=lambda: later))
+    assert not leader.is_leading() and not leader.renew()
 
 
 def test_the_election(nodes, kv):

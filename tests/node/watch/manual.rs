@@ -7,6 +7,7 @@ use rustix::process::Signal;
 use super::support::{Running, SMALL_BUFFER, overflow, put, set_all};
 use crate::harness::Node;
 use crate::harness::cluster::{Cluster, leader_of, settled};
+use crate::harness::layout::alone;
 use crate::harness::require::require;
 
 const PAGE: &str = include_str!("../../../src/docs/guide/coordination.md");
@@ -81,6 +82,16 @@ print(kv.get("once"), kv.get("locked"), tokens == sorted(set(tokens)))
     assert_eq!(workers.line(), "running");
     leader.kill();
     assert_eq!(workers.line(), "b'60' b'60' True");
+}
+
+/// Goal: a holder keeps its lock beside a frozen node, knows of a loss in time, and takes no wrong URL for a missing key.
+#[test]
+fn the_client_keeps_the_promises_of_a_lock() {
+    if !require("python3") {
+        return;
+    }
+    let (_directory, node) = alone(&[]);
+    assert_eq!(python(include_str!("promises.py"), &[&node]).line(), "done");
 }
 
 /// Goal: `follow` resumes on another node, and lists the keys again after `compacted` and after a flush.
