@@ -1,6 +1,8 @@
 //! Options that name the servers of a client command, and its credentials.
 
 use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::AtomicUsize;
 
 use clap::{Args, ValueHint};
 use hyper::Uri;
@@ -29,6 +31,9 @@ pub(crate) struct Server {
     /// Connect through the admin socket in this data directory instead of --url; needs no login
     #[arg(long, value_name = "DIR", value_parser = home::data_dir(), value_hint = ValueHint::DirPath)]
     pub(crate) data_dir: Option<PathBuf>,
+    /// The place in `url` of the server that responded last. The next request starts there.
+    #[arg(skip)]
+    pub(crate) current: Arc<AtomicUsize>,
 }
 
 /// Certificates of a client, for URLs that begin with `https://` or `rediss://`.

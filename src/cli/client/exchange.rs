@@ -29,6 +29,10 @@ pub(crate) struct Call<'a> {
 }
 
 impl Call<'_> {
+    pub(super) fn is_read(&self) -> bool {
+        matches!(self.method, "GET" | "HEAD")
+    }
+
     /// The longest silence of the server, which is `usual` for most requests.
     pub(super) fn silence_timeout(&self, usual: Duration) -> Option<Duration> {
         self.read_timeout.or((!self.patient).then_some(usual))

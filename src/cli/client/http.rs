@@ -4,6 +4,7 @@ use std::ffi::OsStr;
 use std::fmt::Display;
 use std::io::Read;
 use std::path::Path;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use base64::Engine;
@@ -27,6 +28,12 @@ const CONNECT: Duration = Duration::from_secs(5);
 
 /// Longest silence before an answer about a single key. The server gives up earlier.
 const ANSWER: Duration = Duration::from_secs(30);
+
+/// The same for a read that can go to another server.
+const READ_WITH_FALLBACK: Duration = Duration::from_secs(10);
+
+/// Longest silence before the response to a liveness probe.
+const PROBE: Duration = Duration::from_secs(3);
 
 /// Largest answer that is taken. The longest value fits, also in Base64.
 const MAX_ANSWER_BYTES: u64 = 256 << 20;
@@ -105,21 +112,35 @@ impl Stream<'_> {
     }
 }
 
-/// Asks the servers in their order until one can serve. Returns its URL and the head of its answer.
+/// Asks the servers in turn until one can serve. Returns its URL and the head of its answer.
 ///
-/// It tries the next server only if this one has certainly not done the request.
+/// A write goes to the next server only if this one has certainly not applied it. A frozen server still accepts
+/// connections, so each but the last must first respond to a probe.
 pub(super) fn send(server: &Server, call: &Call<'_>) -> Result<(String, Response<Body>), Failure> {
     if let Some(directory) = &server.data_dir {
         return send_to_socket(directory, call, ANSWER);
     }
     let servers = server.bases()?;
     let (mut refused, mut unreachable) = (None, None);
-    for (url, base) in &servers {
+    let first = server.current.load(Relaxed);
+    for turn in 0..servers.len() {
+        let place = (first + turn) % servers.len();
+        let (url, base) = &servers[place];
         let shows_cookie = call.headers.iter().any(|(name, _)| *name == "Cookie");
         let token = if shows_cookie { None } else { tokens::token(server, base)? };
-        match send_to(url, base, &server.tls.files(), token, call) {
+        let tls = server.tls.files();
+        let response = if turn + 1 == servers.len() {
+            send_to(url, base, &tls, token, call, ANSWER)
+        } else {
+            let timeout = if call.is_read() { READ_WITH_FALLBACK } else { ANSWER };
+            probe(url, base, &tls).and_then(|()| send_to(url, base, &tls, token, call, timeout))
+        };
+        match response {
             Ok(response) if is_unavailable(&response) => refused = refused.or(Some((url.clone(), response))),
-            Ok(response) => return Ok((url.clone(), response)),
+            Ok(response) => {
+                server.current.store(place, Relaxed);
+                return Ok((url.clone(), response));
+            }
             Err(failure) if failure.exit == Exit::Unreachable => unreachable = unreachable.or(Some(failure)),
             Err(failure) => return Err(failure),
         }
@@ -157,18 +178,29 @@ fn is_unavailable(response: &Response<Body>) -> bool {
     response.status().as_u16() == 503 && content_type == Some("application/problem+json")
 }
 
-/// Sends a request to one server and waits for the head of the answer.
+/// Checks that a server runs. A proxy whose node is down responds with a server error.
+fn probe(url: &str, base: &str, tls: &TlsFiles) -> Result<(), Failure> {
+    let call = Call { method: "GET", path: "/healthz".to_owned(), ..Call::default() };
+    let status = send_to(url, base, tls, None, &call, PROBE)?.status();
+    if status.as_u16() >= 500 {
+        return Err(Failure::new(Exit::Unreachable, format!("cannot reach {url}: status {status}")));
+    }
+    Ok(())
+}
+
+/// Sends a request to one server and waits for the head of the answer. The server may be silent for `timeout`.
 fn send_to(
     url: &str,
     base: &str,
     tls: &TlsFiles,
     token: Option<String>,
     call: &Call<'_>,
+    timeout: Duration,
 ) -> Result<Response<Body>, Failure> {
     let options = PoolOptions {
         tls: base.starts_with("https://").then(|| tls.config()).transpose()?,
-        connect_timeout: Some(CONNECT),
-        silence_timeout: call.silence_timeout(ANSWER),
+        connect_timeout: Some(CONNECT.min(timeout)),
+        silence_timeout: call.silence_timeout(timeout),
         ..PoolOptions::default()
     };
     run(options, url, base, token, call)
@@ -221,13 +253,13 @@ fn basic_login(uri: &Uri) -> Option<String> {
 
 /// The request was sent, and no whole answer came. A write may have happened.
 fn incomplete(url: &str, call: &Call<'_>, cause: &dyn Display) -> Failure {
-    match call.method {
-        "GET" | "HEAD" => Failure::new(Exit::Unreachable, format!("incomplete response from {url}: {cause}")),
-        _ => Failure::new(
-            Exit::UnknownOutcome,
-            format!("incomplete response from {url}; the outcome is unknown: {cause}"),
-        ),
+    if call.is_read() {
+        return Failure::new(Exit::Unreachable, format!("incomplete response from {url}: {cause}"));
     }
+    Failure::new(
+        Exit::UnknownOutcome,
+        format!("incomplete response from {url}; the outcome is unknown: {cause}"),
+    )
 }
 
 /// The path of a key.

@@ -94,6 +94,7 @@ pub(crate) fn pre_stop(command: &PreStop) -> Result<Exit, Failure> {
                 json: *json,
                 data_dir: None,
                 tls: Tls::default(),
+                current: Arc::default(),
             };
             server.expect_one()?;
             Way::Api(server)

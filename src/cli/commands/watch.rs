@@ -1,5 +1,6 @@
 //! `watch`: prints changes, and resumes from its last position until a server rejects it for good.
 
+use std::sync::atomic::Ordering::Relaxed;
 use std::thread::park_timeout;
 use std::time::Duration;
 
@@ -25,8 +26,7 @@ const MAX_DELAY: Duration = Duration::from_secs(5);
 /// A watch across its connections.
 struct Session<'a> {
     watch: &'a Watch,
-    /// The servers, in the order of the next attempt.
-    server: Server,
+    server: &'a Server,
     position: Option<String>,
     /// Whether a server has acknowledged the watch. Until then, errors end the command as they end any other.
     has_started: bool,
@@ -38,7 +38,8 @@ struct Session<'a> {
 
 /// Prints changes until standard output is closed.
 pub(crate) fn watch(watch: &Watch) -> Result<Exit, Failure> {
-    let (server, position) = (watch.server.clone(), watch.after.clone());
+    let server = &watch.server;
+    let position = watch.after.clone();
     let mut session = Session { watch, server, position, has_started: false, failures: 0, compacted: 0 };
     while let Err(ended) = session.follow() {
         session.prepare_retry(ended)?;
@@ -49,7 +50,7 @@ pub(crate) fn watch(watch: &Watch) -> Result<Exit, Failure> {
 impl Session<'_> {
     /// Prints the changes of one connection. Succeeds when standard output is closed.
     fn follow(&mut self) -> Result<(), Ended> {
-        let mut events = Events::open(&self.server, &self.request())?;
+        let mut events = Events::open(self.server, &self.request())?;
         let mut is_first = true;
         loop {
             let Event { position, change } = events.next()?;
@@ -80,11 +81,10 @@ impl Session<'_> {
 
     /// Moves on to the next server and backs off, or returns the failure that ends the command.
     fn prepare_retry(&mut self, Ended { failure, is_transient }: Ended) -> Result<(), Failure> {
-        let mut urls: Vec<_> = self.server.url.split(',').collect();
         let may_retry = if failure.exit == Exit::Compacted {
             // Nodes keep different amounts of history, for example after a restart.
             self.compacted += 1;
-            self.server.data_dir.is_none() && self.compacted < urls.len()
+            self.server.data_dir.is_none() && self.compacted < self.server.url.split(',').count()
         } else {
             is_transient && self.has_started
         };
@@ -94,8 +94,7 @@ impl Session<'_> {
         if self.failures == 0 {
             self.note(&format!("{}; reconnecting", failure.message));
         }
-        urls.rotate_left(1);
-        self.server.url = urls.join(",");
+        self.server.current.fetch_add(1, Relaxed);
         park_timeout(MIN_DELAY.saturating_mul(2_u32.saturating_pow(self.failures)).min(MAX_DELAY));
         self.failures = self.failures.saturating_add(1);
         Ok(())

@@ -6,6 +6,7 @@ use std::os::unix::net::UnixListener;
 use std::thread::{self, JoinHandle};
 
 use super::workspace::Workspace;
+use crate::harness::Node;
 
 /// Reads the head of a request, sends `response`, and closes the connection. Returns the head in lower case.
 fn respond(mut stream: impl Read + Write, response: &str) -> String {
@@ -22,6 +23,36 @@ fn serve_once(response: &'static str) -> (String, JoinHandle<String>) {
     (address, thread::spawn(move || respond(listener.accept().expect("a client").0, response)))
 }
 
+/// The address of a server that passes the liveness probe, and then sends `response` to one request.
+fn serve_after_probe(response: &'static str) -> String {
+    let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
+    let address = listener.local_addr().expect("an address").to_string();
+    thread::spawn(move || {
+        for response in ["HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n", response] {
+            respond(listener.accept().expect("a client").0, response);
+        }
+    });
+    address
+}
+
+/// Goal: a frozen server, or a proxy without a node, gets no write. A command with several requests probes it once.
+#[test]
+fn a_write_passes_over_a_frozen_server() {
+    let home = Workspace::new();
+    let node = Node::start(&home.path("data"));
+    for key in ["a", "b"] {
+        assert_eq!(node.put(&format!("/v1/kv/{key}"), b"v").status, 201);
+    }
+    let frozen = TcpListener::bind("127.0.0.1:0").expect("a free port");
+    let (proxy, _) = serve_once("HTTP/1.1 502 Bad Gateway\r\nContent-Length: 0\r\n\r\n");
+    let urls = format!("{},{proxy},{}", frozen.local_addr().expect("an address"), node.url());
+    assert_eq!(home.run(&format!("del a b --url {urls}"), 0), "2 of 2 deleted\n");
+    frozen.set_nonblocking(true).expect("a socket");
+    let requests = frozen.incoming().map_while(Result::ok).map(|stream| respond(stream, ""));
+    let heads = Vec::from_iter(requests);
+    assert!(matches!(&heads[..], [head] if head.starts_with("get /healthz ")), "{heads:?}");
+}
+
 /// Goal: a write that was sent has an unknown outcome, and goes to no second server. A read only fails.
 #[test]
 fn a_write_without_a_whole_response_has_an_unknown_outcome() {
@@ -29,7 +60,7 @@ fn a_write_without_a_whole_response_has_an_unknown_outcome() {
     let second = TcpListener::bind("127.0.0.1:0").expect("a free port");
     second.set_nonblocking(true).expect("a socket");
     for response in ["", "HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\n{}"] {
-        let urls = format!("{},{}", serve_once(response).0, second.local_addr().expect("an address"));
+        let urls = format!("{},{}", serve_after_probe(response), second.local_addr().expect("an address"));
         assert!(home.run(&format!("del k --url {urls}"), 6).contains("the outcome is unknown"));
         assert!(
             home.run(&format!("get k --url {}", serve_once(response).0), 4).contains("incomplete response")
