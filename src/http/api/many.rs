@@ -34,6 +34,8 @@ impl Many {
     /// With `order=key`, each page is in byte order and shows one moment. Each such page scans the whole database,
     /// unless an eviction rule `never` or `last` protects the prefix.
     ///
+    /// Keys that the caller may not read are left out. A prefix that no grant of the caller touches gets 403.
+    ///
     /// To follow later changes without a gap, pass the `position` of the first page to `GET /v1/watch`.
     ///
     /// ```sh
@@ -84,7 +86,8 @@ impl Many {
     /// Analyze memory
     ///
     /// Returns the keys and accounted bytes of a database by prefix, type, TTL and eviction class, and its largest keys. It covers
-    /// all shards, and only the keys that the caller may read. It counts as no use of a key.
+    /// all shards, and only the keys that the caller may read. It counts as no use of a key. A prefix that no grant
+    /// of the caller touches gets 403.
     ///
     /// One request is one step of about 250 ms. If `cursor` is not null, pass it to get the next step, and add up the
     /// steps; `kvorum analyze` does this. Any node can take the next step. To cancel, send no further request.

@@ -22,7 +22,7 @@ async fn page(session: &Session, cursor: u64, limit: usize, pattern: &[u8]) -> R
     let mut caller = session.caller();
     // An undo covers one shard, also while another is down.
     caller.is_own_shard_only |= session.is_undo();
-    let list = pin!(kv.keys.list(&caller, &scan, session.consistency));
+    let list = pin!(kv.keys.scan(&caller, &scan, session.consistency));
     Ok(kv.failover.read_with_quorum(Instant::now(), session.consistency, list).await?.0)
 }
 

@@ -13,6 +13,7 @@ use std::sync::OnceLock;
 use tokio::time::Instant;
 
 use super::configured::ConfiguredUsers;
+use crate::boxed::boxed;
 use crate::commands::{Call, Failure, Refusal, Spec, check_admin, check_keys, check_restrictions, refusal};
 use crate::model::{Access, Patterns, Principal, Role, Scope, UserName};
 use crate::raft::{Consistency, Node, Permit, ReadError};
@@ -207,6 +208,24 @@ impl Authorizer {
             return Ok(());
         }
         Ok(self.node.known_accounts(|accounts, now| check_keys(accounts.rights(principal, now), call))?)
+    }
+
+    /// Rejects a listing or a watch of a prefix that no grant touches. Call it after the read, so that it also sees a
+    /// grant that was withdrawn before that read.
+    pub(in crate::service) async fn may_list(
+        &self,
+        principal: &Principal,
+        prefix: &[u8],
+        consistency: Consistency,
+    ) -> Result<(), Error> {
+        let check =
+            || self.node.known_accounts(|accounts, now| accounts.rights(principal, now).on_listing(prefix));
+        if check().is_ok() {
+            return Ok(());
+        }
+        // Another shard may have served the read, so this node may lack a new grant.
+        boxed(self.node.barrier(consistency, self.config.deadline())).await?;
+        Ok(check()?)
     }
 
     /// Whether `principal` may read every key, and so the commands of other clients.

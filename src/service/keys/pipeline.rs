@@ -27,11 +27,26 @@ impl Keys {
         self.failover.read_with_quorum(timed.context.started, consistency, uses).await
     }
 
-    /// A page of the keys of a database with their types, and the time from which their times to live count.
+    /// As [`Keys::scan`], but a prefix that no grant touches gets [`Error::Forbidden`] instead of an empty page.
+    pub(crate) async fn list(
+        &self,
+        caller: &Requester,
+        scan: &KeyScan,
+        consistency: Consistency,
+    ) -> Result<(Listing, Timestamp), Error> {
+        boxed(async move {
+            let page = self.scan(caller, scan, consistency).await?;
+            self.access.may_list(&caller.principal, &scan.prefix, consistency).await?;
+            Ok(page)
+        })
+        .await
+    }
+
+    /// A page of the readable keys of a database with their types, and the time from which their times to live count.
     ///
     /// # Errors
     /// [`Error::Conflict`] for a later page if hash slots have moved since the first one. The scan must start again.
-    pub(crate) async fn list(
+    pub(crate) async fn scan(
         &self,
         caller: &Requester,
         scan: &KeyScan,

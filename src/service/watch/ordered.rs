@@ -32,6 +32,7 @@ impl Watches {
             let part = self.router.executor.list_in_order(context, &scan, consistency).await?;
             (part.page, part.position.into(), part.now)
         };
+        self.access.may_list(&caller.principal, &scan.prefix, consistency).await?;
         let cursor = page.next.map(|next| next.slice(scan.prefix.len()..));
         if cursor.as_ref().is_some_and(|cursor| cursor.len() > MAX_KEY_BYTES) {
             return Err(Error::InvalidArgument(format!(

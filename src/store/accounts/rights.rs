@@ -94,6 +94,17 @@ impl<'a> Rights<'a> {
         self.judge_both(|permissions| permissions.allow_prefix(access, prefix))
     }
 
+    /// Checks a listing or a watch of a prefix, which needs read access to at least one possible key with it.
+    pub(crate) fn on_listing(&self, prefix: &[u8]) -> Result<(), Denial> {
+        let Rights::Of(user, held) = self else { return self.on_key(Access::Read, prefix) };
+        // If the prefix, a grant of the user and a grant of the token share a key, the longest of them is such a key.
+        let grants =
+            user.permissions.grants().iter().chain(held.iter().flat_map(|held| held.permissions.grants()));
+        let longer = grants.map(|grant| &grant.prefix[..]).filter(|own| own.starts_with(prefix));
+        let is_allowed = [prefix].into_iter().chain(longer).any(|key| self.on_key(Access::Read, key).is_ok());
+        if is_allowed { Ok(()) } else { Err(Denial::Forbidden) }
+    }
+
     /// Checks `access` to every key.
     pub(crate) fn on_all_keys(&self, access: Access) -> Result<(), Denial> {
         self.judge_both(|permissions| permissions.allow_all(access))

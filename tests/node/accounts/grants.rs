@@ -86,13 +86,12 @@ fn keys_and_role_change_apart() {
     change(json!({ "role": "admin", "grants": grants() })).problem(409, "conflict");
 }
 
-/// Goal: a scan shows the granted keys only, with any prefix, with values, and for a token with a grant of its own.
+/// Goal: a scan shows the granted keys only, with a wider prefix, with values, and for a token with a grant of its own.
 #[test]
 fn a_scan_shows_granted_keys_only() {
     let (_directory, node, _admin, bob) = stage();
     assert_eq!(scanned(&bob, &node, ""), ["app:1", "shared:1"]);
     assert_eq!(scanned(&bob, &node, "?values=true&prefix=s"), ["shared:1"]);
-    assert!(scanned(&bob, &node, "?prefix=other:").is_empty());
     let limited = json!({ "label": "it", "grants": [{ "prefix": "app:", "access": "read" }] });
     let (token, _) = bob.token(&node, &limited);
     assert_eq!(scanned(&token, &node, ""), ["app:1"]);
@@ -101,6 +100,39 @@ fn a_scan_shows_granted_keys_only() {
     let (token, _) = bob.token(&node, &wider);
     token.send(&node, "GET", "/v1/kv/other:1").problem(403, "forbidden");
     token.send(&node, "GET", "/v1/kv/app:1").problem(403, "forbidden");
+}
+
+/// Goal: every reader of a prefix tells a missing right from missing keys. Redis's SCAN and KEYS only filter.
+#[test]
+fn a_prefix_outside_the_grants_is_forbidden() {
+    let (_directory, mut node, _admin, bob) = stage();
+    let token = |prefix| {
+        bob.token(&node, &json!({ "label": prefix, "grants": [{ "prefix": prefix, "access": "read" }] })).0
+    };
+    let narrow = token("app:a");
+    let disjoint = token("other:");
+    let readers = "/v1/kv? /v1/kv?order=key& /v1/changes?wait_ms=1& /v1/watch?duration_ms=1& /v1/analysis? \
+        /keys? /keys?type=string& /analysis?";
+    for (holder, prefix, status) in [
+        (&bob, "other:", 403),
+        (&bob, "apps", 403),
+        (&bob, "ap", 200),
+        (&bob, "app:missing", 200),
+        (&narrow, "a", 200),
+        (&narrow, "app:b", 403),
+        (&narrow, "shared:", 403),
+        (&disjoint, "", 403),
+    ] {
+        for reader in readers.split(' ') {
+            let path = format!("{reader}prefix={prefix}");
+            assert_eq!(holder.send(&node, "GET", &path).status, status, "{path}");
+        }
+    }
+    assert_eq!(bob.send(&node, "GET", "/keys/clear?prefix=other:").status, 403);
+    let mut link = Link::to_node(&mut node);
+    link.ask(&["AUTH", "bob", PASSWORD]);
+    assert_eq!(link.ask(&["KEYS", "other:*"]), b"*0\r\n");
+    assert_eq!(link.ask(&["SCAN", "0", "MATCH", "other:*"]), b"*2\r\n$1\r\n0\r\n*0\r\n");
 }
 
 /// Goal: an analysis and a search neither name nor count a key without a grant.

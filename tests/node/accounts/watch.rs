@@ -30,11 +30,13 @@ fn a_watch_follows_grants_and_ends_with_its_token() {
     let data = change(&mut events).data;
     assert_eq!((data["key"].as_str(), data.get("more")), (Some("app:1"), None));
     let mut single = watch(&node, "key=app:2", &login);
+    let mut folder = watch(&node, "prefix=app:private:", &login);
     let narrowed = json!({ "role": "reader", "grants": grants("app:public:") });
     assert_eq!(admin.ask(&node, "PUT", "/v1/users/bob", &narrowed).status, 200);
     set(&["app:2", "app:public:1"]);
     assert_eq!(change(&mut events).data["key"], "app:public:1");
     assert_ends(&mut single, "forbidden");
+    assert_ends(&mut folder, "forbidden");
 
     let mut idle = watch(&node, "prefix=app:public:idle", &login);
     assert_eq!(admin.send(&node, "DELETE", &format!("/v1/auth/tokens/{id}")).status, 204);

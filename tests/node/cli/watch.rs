@@ -113,6 +113,10 @@ fn the_command_needs_a_valid_token() {
     let token = workspace.command("token create it --user bob --data-dir data").output().expect("it runs");
     workspace.save("token", token.stdout);
     assert!(workspace.run(&format!("{watch} --token-file token secret"), 5).contains("[forbidden]"));
+    for command in ["watch --prefix secret", "keys --prefix secret"] {
+        let line = format!("{command} --token-file token --url {}", node.url());
+        assert!(workspace.run(&line, 5).contains("[forbidden]"));
+    }
     let mut running = Running::start(workspace.command(&format!("{watch} --token-file token")));
     running.wait_for("watching after");
     workspace.run("user rm bob --data-dir data", 0);
