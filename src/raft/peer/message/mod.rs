@@ -46,3 +46,6 @@ pub(crate) use shard::*;
 pub(crate) use stats::*;
 pub(crate) use tags::{TagsMessage, decode_reads, encode_reads};
 pub(crate) use work::*;
+
+#[cfg(test)]
+mod tests;
