@@ -137,7 +137,7 @@ fn a_leader_dies_while_a_followers_disk_is_full() {
 }
 
 #[test]
-#[ignore = "long: `.ci/run test` runs it"]
+#[ignore = "long, and the gate tests its fault: `.ci/run faults` runs it"]
 fn a_leader_dies_after_a_follower_was_started_on_a_full_disk() {
     leader_dies_beside_a_full_disk(true);
 }

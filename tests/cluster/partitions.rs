@@ -248,7 +248,7 @@ fn elects_once(
 
 /// Goal: a leader that receives no answers, or cannot send, is replaced in one election.
 #[test]
-#[ignore = "long: `.ci/run test` runs it"]
+#[ignore = "long, and the gate tests its fault: `.ci/run faults` runs it"]
 fn a_leader_with_half_a_network_is_replaced_once() {
     let places = places();
     let network = Network::between(&places);

@@ -104,7 +104,7 @@ fn options(disk: &Faulty, peer: SocketAddr, peers: &[SocketAddr], after: Option<
 
 /// Goal: an fsync that takes 1.5 s changes no term, neither a follower's nor the leader's, and no write fails.
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
-#[ignore = "long: `.ci/run test` runs it"]
+#[ignore = "long, and the gate tests its fault: `.ci/run faults` runs it"]
 async fn a_slow_disk_costs_no_term() {
     let cluster = Cluster::start(PeerConfig::default().hand_over_after).await;
     let before = cluster.write_until(Cluster::leads).await;

@@ -12,7 +12,7 @@ use crate::harness::eventually;
 const LEADERLESS: Duration = Duration::from_secs(12);
 
 #[test]
-#[ignore = "long: `.ci/run test` runs it"]
+#[ignore = "long, and the gate tests its fault: `.ci/run faults` runs it"]
 fn the_last_of_three_members_is_calm_and_says_that_nobody_leads() {
     let places = Cluster::of(3, 3).with_default_timeouts().with("http.request_timeout_ms", "1000");
     let mut group = Group::at(places);

@@ -11,7 +11,7 @@ const STEP_MS: i64 = 50;
 /// Goal: while leaders are killed, no node hides a field before its deadline, and none shows a field that any node has
 /// hidden.
 #[test]
-#[ignore = "long: `.ci/run test` runs it"]
+#[ignore = "long, and the gate tests its fault: `.ci/run faults` runs it"]
 fn a_field_expires_never_early_and_never_returns() {
     let places = places();
     let mut nodes = places.start_all();

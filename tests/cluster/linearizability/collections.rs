@@ -163,7 +163,7 @@ pub(super) fn work_on_queues(cluster: &mut Cluster, nemesis: impl FnOnce(&mut Cl
 
 /// Goal: the fields of a hash are linearizable. No acknowledged push is lost, and no element is popped twice.
 #[test]
-#[ignore = "long: `.ci/run test` runs it"]
+#[ignore = "long, and the gate tests its fault: `.ci/run faults` runs it"]
 fn hashes_and_lists_are_linearizable_while_the_leader_is_killed_and_stopped() {
     run::<Fields>(&mut Cluster::start_for_redis_clients(), "hash", MIN_ANSWERS, |cluster| {
         work_on_queues(cluster, kill_and_stop_leader);

@@ -84,14 +84,14 @@ fn keeps_redis_clients(fault: Fault) -> bool {
 }
 
 #[test]
-#[ignore = "long: `.ci/run test` runs it"]
+#[ignore = "long, and the gate tests its fault: `.ci/run faults` runs it"]
 fn http_clients_get_no_error() {
     let stays = |fault| !matches!(fault, Fault::KillLeader(_) | Fault::EndLeader(_));
     every_fault_is_a_pause::<Connection>(&SETTINGS[..5], stays);
 }
 
 #[test]
-#[ignore = "long: `.ci/run test` runs it"]
+#[ignore = "long, and the gate tests its fault: `.ci/run faults` runs it"]
 fn redis_clients_of_strings_get_no_error() {
     every_fault_is_a_pause::<Redis>(&SETTINGS, keeps_redis_clients);
 }

@@ -201,7 +201,7 @@ fn reads_never_go_back_from_one_node_to_another() {
 
 /// Goal: the same while the leader is killed and stopped.
 #[test]
-#[ignore = "long: `.ci/run test` runs it"]
+#[ignore = "long, and the gate tests its fault: `.ci/run faults` runs it"]
 fn reads_never_go_back_from_one_node_to_another_while_leaders_change() {
     let mut cluster = Cluster::start_with(&[("http.request_timeout_ms", "1500")]);
     let told = record(&mut cluster, |cluster| {

@@ -44,7 +44,7 @@ fn a_shard_serves_without_shard_0() {
 /// Goal: a move goes on by itself after a restart of its source or its target. A key that was copied and then deleted
 /// does not come back.
 #[test]
-#[ignore = "long: `.ci/run test` runs it"]
+#[ignore = "long, and the gate tests its fault: `.ci/run faults` runs it"]
 fn a_move_survives_restarts() {
     for victim in [0, 1] {
         let places = [places(1), places(1)];

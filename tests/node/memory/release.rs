@@ -43,7 +43,7 @@ fn memory_follows_deletes(length: usize) {
 }
 
 #[test]
-#[ignore = "long: `.ci/run test` runs it"]
+#[ignore = "long, and the gate tests its fault: `.ci/run faults` runs it"]
 fn pages_of_tiny_values_are_returned() {
     memory_follows_deletes(100);
 }
