@@ -49,6 +49,11 @@ fn secret(file: &Path, exchange: bool) -> Result<Exit, Failure> {
         return output::line(&format!("{shown} is there already and stays as it is"));
     }
     let old = [text::normalize(&input::file(file)?).trim_ascii_end(), b"\n"].concat();
+    if matches!(old.trim_ascii(), line @ [b'#', ..] if !line.contains(&b'\n')) {
+        let reason = "its only line begins with #, and would be a comment beside a new secret: remove the file, and \
+                      generate a new one";
+        return Err(Failure::new(Exit::Usage, format!("{shown}: {reason}")));
+    }
     // Nodes send the first line and accept all. No node may send a secret that another one does not know yet.
     write(&[&old, &new])?;
     wait(SPREAD);

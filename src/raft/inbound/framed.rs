@@ -1,10 +1,8 @@
 //! Responds to the challenge of a new connection, tells framed connections from gRPC, and serves the former.
 
-use std::future::ready;
 use std::io;
 use std::sync::Arc;
 
-use futures_util::{StreamExt, TryStreamExt};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite};
 use tokio::time::timeout;
 
@@ -12,7 +10,7 @@ use super::dispatcher::Dispatcher;
 use crate::boxed::boxed;
 use crate::raft::Connection;
 use crate::raft::peer::challenge::{self, CHALLENGE, random_nonce};
-use crate::raft::peer::message::{Opening, StreamedRequest};
+use crate::raft::peer::message::Opening;
 use crate::raft::peer::{
     APPEND_PATH, CONVERSE_PATH, FRAMED, Framed, Guarded, PROOF_TIMEOUT, Proof, Rejection, Secret,
 };
@@ -51,7 +49,7 @@ async fn authenticate<IO: AsyncRead + AsyncWrite + Unpin>(
     }
     let proof = connection.proof();
     proof.set_secret(proven.ok()?);
-    proof.prove().then_some(())?;
+    (proof.admit(secret, None) && proof.prove()).then_some(())?;
     connection.read_u8().await.ok()
 }
 
@@ -62,15 +60,11 @@ async fn serve(
     secret: Arc<Secret>,
 ) -> io::Result<()> {
     let Opening { method, envelope, secret: sent } = framed.first().await?;
-    let given = proof.secret_or(sent);
-    let is_peer = move || secret.accepts(given.as_deref());
     let responses = match method.as_str() {
-        _ if !is_peer() => Err(Rejection::Secret),
+        _ if !proof.admit(&secret, sent.as_deref()) => Err(Rejection::Secret),
         _ if !proof.prove() => return Ok(()),
         CONVERSE_PATH => {
-            // Once a secret is withdrawn, heartbeats and reads must show another one.
-            let is_allowed = move |next: &StreamedRequest| ready(Ok(next.request.is_none() || is_peer()));
-            let requests = framed.messages().try_take_while(is_allowed).boxed();
+            let requests = framed.messages();
             return framed.respond(Ok(dispatcher.converse(envelope, requests))).await;
         }
         APPEND_PATH => dispatcher.append(&envelope, framed.messages()),

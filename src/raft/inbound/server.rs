@@ -143,11 +143,10 @@ impl Peer {
         }
         let metadata = MetadataMap::from_headers(picked);
         let sent = metadata.get_bin(SECRET_HEADER).and_then(|secret| secret.to_bytes().ok());
-        let given = proof.and_then(|proof| proof.secret_or(sent.map(Vec::from)));
-        if !self.secret.accepts(given.as_deref()) {
+        let Some(proof) = proof.filter(|proof| proof.admit(&self.secret, sent.as_deref())) else {
             return Err(self.refuse(Rejection::Secret));
-        }
-        if proof.is_some_and(|proof| !proof.prove()) {
+        };
+        if !proof.prove() {
             return Err(Status::resource_exhausted("too many peer connections"));
         }
         let envelope = metadata.get_bin(ENVELOPE_HEADER).and_then(|envelope| envelope.to_bytes().ok());

@@ -15,7 +15,7 @@ use crate::boxed::spawn_blocking;
 use crate::directory::Directory;
 use crate::disk::{Ballast, Lock};
 use crate::raft::inbound::Dispatcher;
-use crate::raft::peer::{Secret, Tls};
+use crate::raft::peer::Tls;
 use crate::raft::{Failure, Options};
 use crate::shutdown::Tasks;
 use crate::wal::{self, Wal};
@@ -33,8 +33,6 @@ pub(super) struct Host {
     pub(super) wal: Wal,
     /// Disk space that is reserved for the time when the disk is full.
     pub(super) ballast: Ballast,
-    /// The secret that members share.
-    secret: Arc<Secret>,
     /// The certificates for peers, if there are any.
     pub(super) tls: Option<Arc<Tls>>,
     /// Limits the number of clients that download a backup.
@@ -64,7 +62,6 @@ impl Host {
             lock: Mutex::new(Some(lock)),
             wal,
             ballast: Ballast::new(Arc::clone(&options.disk), &options.data_dir),
-            secret: Arc::clone(&peers.secret),
             tls: peers.tls.clone(),
             backup_slots: BackupSlots::new(Arc::clone(&options.clock)),
             dispatcher: Arc::clone(&peers.dispatcher),
@@ -86,28 +83,6 @@ impl Host {
             () = self.tasks.stopped() => false,
             _ = ticks.tick() => true,
         }
-    }
-
-    /// Reads the files of secrets and certificates again. `logged` is the error that was last written to the
-    /// log.
-    pub(super) async fn reload_secrets(&self, logged: &mut Option<String>) {
-        let secret = Arc::clone(&self.secret);
-        let tls = self.tls.clone();
-        let reloaded = spawn_blocking(move || {
-            // Both files are tried: a wrong secret does not keep new certificates from being used.
-            let secret = secret.reload();
-            let tls = tls.map_or(Ok(()), |tls| tls.reload());
-            secret.and(tls)
-        });
-        let Ok(reloaded) = reloaded.await else { return };
-        let failure = reloaded.err();
-        if let Some(error) = failure.as_ref().filter(|_| failure != *logged) {
-            tracing::warn!(
-                error,
-                "cannot reload the secret or certificate files; the previous ones stay in use"
-            );
-        }
-        *logged = failure;
     }
 
     /// Waits for the node's tasks to end.

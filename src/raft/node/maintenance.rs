@@ -98,7 +98,6 @@ impl Group {
     pub(super) async fn every_second(&self) {
         let mut ticks = ticks(SECOND);
         let mut offset_is_large = false;
-        let mut logged = None;
         let mut notices = Notices::default();
         let count = || {
             let store = self.replica.read();
@@ -107,7 +106,6 @@ impl Group {
         };
         let mut last_evictions = LastEvictions { count: count(), logged_at: None };
         while self.host.next_tick(&mut ticks).await {
-            self.host.reload_secrets(&mut logged).await;
             self.time.steer(self.leadership.node, &self.leadership.voters());
             self.members.maintain().await;
             self.members.sync_latency.note(&self.host.wal.stats().fsync_us, self.batcher.term());

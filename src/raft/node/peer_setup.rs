@@ -2,6 +2,9 @@
 
 use std::sync::Arc;
 
+use tokio::time::{Duration, sleep};
+
+use crate::boxed::spawn_blocking;
 use crate::raft::bootstrap::{BootstrapState, PeerName};
 use crate::raft::datadir::Claimed;
 use crate::raft::inbound::{Dispatcher, Listener};
@@ -9,6 +12,9 @@ use crate::raft::peer::{Secret, Tls};
 use crate::raft::{OpenError, Options, Transport};
 use crate::shutdown::Tasks;
 use crate::system::random_id;
+
+/// The time between two reads of the secret and the certificates.
+const RELOAD_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The listener for other members, and the parts that connections to them need.
 pub(super) struct PeerSetup {
@@ -55,7 +61,35 @@ impl PeerSetup {
             let stopped = tasks.stopped();
             tasks.spawn("peers", listener.serve(Arc::clone(&dispatcher), Arc::clone(&secret), stopped));
         }
+        if config.secret_file.is_some() || tls.is_some() {
+            tasks.spawn("peer-files", reload_files(Arc::clone(&secret), tls.clone(), tasks.clone()));
+        }
         Ok(PeerSetup { secret, tls, transport, dispatcher, bootstrap, boot: random_id(), advertise, tasks })
+    }
+}
+
+/// Reloads the secret and the certificates until the node stops. This does not wait for raft, so a withdrawal also takes
+/// effect while the node starts or its log hangs.
+async fn reload_files(secret: Arc<Secret>, tls: Option<Arc<Tls>>, tasks: Tasks) {
+    let mut logged = None;
+    loop {
+        tokio::select! {
+            () = tasks.stopped() => return,
+            () = sleep(RELOAD_INTERVAL) => {}
+        }
+        let secret = Arc::clone(&secret);
+        let tls = tls.clone();
+        // Both files are tried: a wrong secret does not keep new certificates from being used.
+        let reloaded = spawn_blocking(move || secret.reload().and(tls.map_or(Ok(()), |tls| tls.reload())));
+        let Ok(reloaded) = reloaded.await else { continue };
+        let failure = reloaded.err();
+        if let Some(error) = failure.as_ref().filter(|_| failure != logged) {
+            tracing::warn!(
+                error,
+                "cannot reload the secret or certificate files; the previous ones stay in use"
+            );
+        }
+        logged = failure;
     }
 }
 

@@ -17,7 +17,7 @@ use tonic::codegen::http::uri::Uri;
 use tonic::metadata::MetadataValue;
 use tonic::transport::{Channel, Endpoint};
 
-use super::dialer::{Credential, Dialer};
+use super::dialer::{Credential, Dialed, Dialer};
 use super::error::CallError;
 use super::message::Envelope;
 use super::transport::Connection;
@@ -121,7 +121,7 @@ impl Service<Uri> for Connector {
         let dialing = Arc::clone(&self.dialer).dial();
         let expected = self.credential.clone();
         Box::pin(async move {
-            let (connection, credential) = dialing.await?;
+            let Dialed { connection, credential, .. } = dialing.await?;
             if credential != expected {
                 return Err(CallError::Unsent("its version or the secret has just changed".into()));
             }

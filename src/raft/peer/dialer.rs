@@ -21,6 +21,7 @@ use super::challenge::{self, random_nonce};
 use super::error::CallError;
 use super::framed::READ_TIMEOUT;
 use super::guard::Rejection;
+use super::revocable::ProvenSecrets;
 use super::secret::Secret;
 use super::transport::{Connection, Transport};
 use crate::boxed::boxed;
@@ -59,7 +60,12 @@ pub(super) struct Dialer {
     lacks_challenge: AtomicBool,
 }
 
-type Dialed = Result<(Connection, Credential), CallError>;
+/// An authenticated connection. It ends when this node withdraws its secret.
+pub(super) struct Dialed {
+    pub(super) connection: Connection,
+    pub(super) credential: Credential,
+    pub(super) secrets: ProvenSecrets,
+}
 
 impl Dialer {
     /// It connects over TCP, or over `transport`.
@@ -78,10 +84,10 @@ impl Dialer {
     }
 
     /// Opens a connection. After an error, no message was sent.
-    pub(super) async fn dial(self: Arc<Self>) -> Dialed {
+    pub(super) async fn dial(self: Arc<Self>) -> Result<Dialed, CallError> {
         loop {
             let Some(secret) = self.secret.first() else {
-                return Ok((self.connect(&self.address).await?, Credential::None));
+                return self.admit(self.connect(&self.address).await?, Credential::None);
             };
             // A gRPC channel polls this future only while a call waits, and the other side does not wait for the next call.
             let dialer = Arc::clone(&self);
@@ -93,13 +99,13 @@ impl Dialer {
         }
     }
 
-    async fn authenticate(&self, secret: Vec<u8>) -> Dialed {
+    async fn authenticate(&self, secret: Vec<u8>) -> Result<Dialed, CallError> {
         let connection = match self.prove(&self.address, &secret).await? {
             Err(challenge::Error::Unsupported) => {
                 let sent = self.secret.disclose_to(&self.address);
                 let sent = sent.ok_or(CallError::Refused(Rejection::Outdated))?;
                 self.lacks_challenge.store(true, Ordering::Relaxed);
-                return Ok((self.connect(&self.address).await?, Credential::Sent(sent)));
+                return self.admit(self.connect(&self.address).await?, Credential::Sent(sent));
             }
             Err(challenge::Error::Elsewhere(advertised)) if check_address(&advertised).is_ok() => {
                 let named = |error| match error {
@@ -115,7 +121,19 @@ impl Dialer {
             error => unsent(error),
         })?;
         self.lacks_challenge.store(false, Ordering::Relaxed);
-        Ok((connection, Credential::Proven(secret)))
+        self.admit(connection, Credential::Proven(secret))
+    }
+
+    /// Ties a connection to the secret of its credential.
+    fn admit(&self, connection: Connection, credential: Credential) -> Result<Dialed, CallError> {
+        let secrets = ProvenSecrets::default();
+        let (Credential::Proven(secret) | Credential::Sent(secret)) = &credential else {
+            return Ok(Dialed { connection, credential, secrets });
+        };
+        if !self.secret.admit(&secrets, Some(secret)) {
+            return Err(unsent("the secret was just withdrawn"));
+        }
+        Ok(Dialed { connection: connection.revocable(secrets.clone()), credential, secrets })
     }
 
     /// Connects and runs the challenge. The outer error is for a node that is unreachable or silent.

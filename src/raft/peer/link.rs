@@ -8,7 +8,6 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::BoxFuture;
 use futures_util::stream::BoxStream;
 use futures_util::{Stream, StreamExt};
 use parking_lot::Mutex;
@@ -21,11 +20,11 @@ use tonic::transport::Channel;
 use tonic_prost::ProstCodec;
 
 use super::channels::{Channels, Pair};
-use super::dialer::Dialer;
+use super::dialer::{Dialed, Dialer};
 use super::error::CallError;
 use super::framed::{Framed, MAX_MESSAGE_BYTES, Messages, READ_TIMEOUT, SILENCE_TIMEOUT};
 use super::guard::Rejection;
-use super::multiplex::{Answers, MultiplexedStream};
+use super::multiplex::{Answers, Connecting, MultiplexedStream};
 use super::pieces;
 use super::secret::Secret;
 use super::transport::Transport;
@@ -130,7 +129,9 @@ impl Link {
         timeout: Duration,
     ) -> Result<Messages<StreamedResponse>, CallError> {
         let messages = pieces::cut(request, timeout).ok_or(CallError::Refused(Rejection::Malformed))?;
-        self.stream(CONVERSE_PATH, *envelope, SILENCE_TIMEOUT, messages).await.map_err(unsent)
+        let (responses, _) =
+            self.stream(CONVERSE_PATH, *envelope, SILENCE_TIMEOUT, messages).await.map_err(unsent)?;
+        Ok(responses)
     }
 
     /// Sends a request to a node of another shard, and waits for the response. `can_settle` tells whether the shard has
@@ -167,13 +168,13 @@ impl Link {
         envelope: Envelope,
         silence: Duration,
         requests: BoxStream<'static, T>,
-    ) -> BoxFuture<'static, Result<Messages<U>, CallError>> {
+    ) -> Connecting<U> {
         let dialer = Arc::clone(&self.0.dialer);
         Box::pin(async move {
-            let (connection, credential) = dialer.dial().await?;
+            let Dialed { connection, credential, secrets } = dialer.dial().await?;
             let secret = credential.sent().map(<[u8]>::to_vec);
             let opening = Opening { method: method.to_owned(), envelope, secret };
-            Framed::new(connection).open(&opening, silence, requests).await
+            Ok((Framed::new(connection).open(&opening, silence, requests).await?, secrets))
         })
     }
 
@@ -208,7 +209,8 @@ impl Link {
         envelope: &Envelope,
         entries: impl Stream<Item = message::Append> + Send + 'static,
     ) -> Result<Messages<message::Appended>, CallError> {
-        self.stream(APPEND_PATH, *envelope, SILENCE_TIMEOUT, entries.boxed()).await
+        let (responses, _) = self.stream(APPEND_PATH, *envelope, SILENCE_TIMEOUT, entries.boxed()).await?;
+        Ok(responses)
     }
 
     /// Sends a snapshot.

@@ -4,6 +4,7 @@
 //! ```text
 //! outbound -- link -- multiplex ~~~~ transport (TCP or TLS) ~~~~ inbound
 //!             dialer, challenge: both ends of a new connection prove the secret
+//!             revocable: the connection ends when that secret is withdrawn
 //!             guard: checks the envelope before a message is read
 //! ```
 //!
@@ -22,6 +23,7 @@ mod link;
 pub(crate) mod message;
 mod multiplex;
 mod pieces;
+mod revocable;
 mod secret;
 mod tls;
 pub(crate) mod transport;

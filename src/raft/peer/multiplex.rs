@@ -9,11 +9,14 @@
 //! The first request opens the stream. A later one opens it again if it broke, or if sender or receiver have
 //! a new identity. A request is sent at most once. Answers come in any order; the parts of one answer come in
 //! order.
+//!
+//! When this node begins to prove another secret, a new stream takes over the requests, and the old one only delivers its
+//! last responses. So the withdrawal of the old secret, which comes next, cuts off no request.
 
 use std::collections::BTreeMap;
 use std::pin::Pin;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::task::{Context, Poll};
 
 use futures_util::future::BoxFuture;
@@ -21,14 +24,20 @@ use futures_util::stream::{BoxStream, Stream, StreamExt, poll_fn};
 use parking_lot::Mutex;
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
+use tokio::time::Duration;
 
 use super::error::CallError;
 use super::framed::Messages;
+use super::revocable::ProvenSecrets;
 use crate::boxed::boxed;
 use crate::raft::peer::message::{Envelope, StreamedRequest, StreamedResponse};
 
 /// Most requests that wait to be sent. Further callers wait.
 const MAX_UNSENT: usize = 256;
+
+/// A stream with a replaced secret takes requests for this long while its successor opens. On a slow link, a pause of the
+/// heartbeats for that handshake would cause an election.
+const SUCCESSOR_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The stream of requests to one node.
 #[derive(Default)]
@@ -44,7 +53,10 @@ struct State {
 }
 
 type OpenTask = JoinHandle<Result<Arc<Open>, CallError>>;
-type Connecting = BoxFuture<'static, Result<Messages<StreamedResponse>, CallError>>;
+
+/// Opens a stream. Returns its responses, and the secrets of its connection.
+pub(super) type Connecting<T = StreamedResponse> =
+    BoxFuture<'static, Result<(Messages<T>, ProvenSecrets), CallError>>;
 
 /// An open stream.
 struct Open {
@@ -52,6 +64,21 @@ struct Open {
     requests: mpsc::Sender<StreamedRequest>,
     next: AtomicU64,
     pending: PendingResponses,
+    secrets: ProvenSecrets,
+    has_successor: AtomicBool,
+}
+
+impl Open {
+    fn takes_requests(&self, envelope: &Envelope) -> bool {
+        self.envelope == *envelope
+            && self.pending.lock().is_some()
+            && self.secrets.replaced_at().is_none_or(|at| at.elapsed() < SUCCESSOR_TIMEOUT)
+    }
+
+    /// Whether the caller must open a successor. That holds for the first call after the secret was replaced.
+    fn claim_successor(&self) -> bool {
+        self.secrets.replaced_at().is_some() && !self.has_successor.swap(true, Ordering::Relaxed)
+    }
 }
 
 /// The receiver of each answer, by the number of its request; `None` once the stream has ended.
@@ -100,26 +127,42 @@ impl MultiplexedStream {
         open: impl FnOnce(BoxStream<'static, StreamedRequest>) -> Connecting,
     ) -> Result<Arc<Open>, CallError> {
         let State { current, opening } = &mut *self.state.lock().await;
-        if let Some(task) = opening {
+        current.take_if(|stream| !stream.takes_requests(envelope));
+        if let Some(task) = opening
+            && (current.is_none() || task.is_finished())
+        {
             // An old failure says nothing about now.
             let is_old = task.is_finished();
-            let opened = finish(opening).await;
-            *current = if is_old { opened.ok() } else { Some(opened?) };
+            match finish(opening).await {
+                Ok(stream) => *current = stream.takes_requests(envelope).then_some(stream),
+                Err(_) if is_old => {}
+                Err(error) => return Err(error),
+            }
         }
-        current.take_if(|stream| stream.envelope != *envelope || stream.pending.lock().is_none());
+        if opening.is_none() && current.as_ref().is_none_or(|stream| stream.claim_successor()) {
+            *opening = Some(begin(*envelope, open));
+        }
         if let Some(stream) = current {
             return Ok(Arc::clone(stream));
         }
-        let (requests, mut receiver) = mpsc::channel(MAX_UNSENT);
-        let connecting = open(poll_fn(move |context| receiver.poll_recv(context)).boxed());
-        let envelope = *envelope;
-        *opening = Some(tokio::spawn(boxed(async move {
-            let pending: PendingResponses = Arc::new(Mutex::new(Some(BTreeMap::new())));
-            tokio::spawn(boxed(read(connecting.await?, Arc::clone(&pending))));
-            Ok(Arc::new(Open { envelope, requests, next: AtomicU64::new(1), pending }))
-        })));
         Ok(Arc::clone(current.insert(finish(opening).await?)))
     }
+}
+
+/// Begins to open a stream.
+fn begin(
+    envelope: Envelope,
+    open: impl FnOnce(BoxStream<'static, StreamedRequest>) -> Connecting,
+) -> OpenTask {
+    let (requests, mut receiver) = mpsc::channel(MAX_UNSENT);
+    let connecting = open(poll_fn(move |context| receiver.poll_recv(context)).boxed());
+    tokio::spawn(boxed(async move {
+        let (responses, secrets) = connecting.await?;
+        let pending: PendingResponses = Arc::new(Mutex::new(Some(BTreeMap::new())));
+        tokio::spawn(boxed(read(responses, Arc::clone(&pending))));
+        let has_successor = AtomicBool::new(false);
+        Ok(Arc::new(Open { envelope, requests, next: AtomicU64::new(1), pending, secrets, has_successor }))
+    }))
 }
 
 /// Waits for the stream that is being opened. Cancel safe.

@@ -3,7 +3,7 @@
 //! The file has one secret on each line. A node proves the first and accepts all of them. So a secret can be
 //! replaced without a stop: add the new one as the second line on all nodes, then move it to the first line,
 //! then remove the old one. The node reads the file again when it changes, also if it is a symbolic link that
-//! now leads elsewhere.
+//! now leads elsewhere. A secret that leaves the file ends the [connections](super::revocable) that have proven only it.
 //!
 //! Version 0.6 lacks the [`challenge`](super::challenge), and sends and expects the secret itself. Every node accepts that
 //! form too. [`Disclosure`] decides whether it may send it.
@@ -17,6 +17,7 @@ use std::sync::Arc;
 use parking_lot::RwLock;
 
 use super::disclosure::Disclosure;
+use super::revocable::{ProvenConnections, ProvenSecrets};
 use crate::disk::Disk;
 use crate::text;
 
@@ -30,6 +31,8 @@ const MIN_SECRET_BYTES: usize = 16;
 pub(crate) struct Secret {
     file: Option<(Arc<dyn Disk>, PathBuf)>,
     lines: RwLock<Lines>,
+    /// Changed only under the lock of `lines`, so that a new connection cannot miss a withdrawal.
+    connections: ProvenConnections,
     pub(crate) disclosure: Disclosure,
 }
 
@@ -47,7 +50,12 @@ impl Secret {
     /// A description of the fault in the file.
     pub(crate) fn load(disk: &Arc<dyn Disk>, path: Option<PathBuf>) -> Result<Secret, String> {
         let file = path.map(|path| (Arc::clone(disk), path));
-        let secret = Secret { file, lines: RwLock::default(), disclosure: Disclosure::default() };
+        let secret = Secret {
+            file,
+            lines: RwLock::default(),
+            connections: ProvenConnections::default(),
+            disclosure: Disclosure::default(),
+        };
         secret.reload()?;
         Ok(secret)
     }
@@ -71,7 +79,14 @@ impl Secret {
         if *current != lines {
             if lines.secrets.iter().any(|secret| secret.starts_with(b"#")) {
                 let file = path.display();
-                tracing::warn!(%file, "a line that begins with # is used as a secret; a comment needs a space after #");
+                tracing::warn!(%file, "the only line of the file begins with #, and is used as the secret");
+            }
+            let connections = self.connections.revoke_all_but(&lines.secrets);
+            if connections > 0 {
+                tracing::info!(
+                    connections,
+                    "a cluster secret was withdrawn: this node closes its connections"
+                );
             }
             *current = lines;
         }
@@ -97,15 +112,22 @@ impl Secret {
         self.lines.read().sent.clone()
     }
 
-    /// Whether `given` is one of the secrets. The time does not depend on the position of the first
-    /// difference.
-    pub(crate) fn accepts(&self, given: Option<&[u8]>) -> bool {
+    /// Whether `given` is one of the secrets. If so, the connection may stay open for as long as that holds. The time does
+    /// not depend on the position of the first difference.
+    pub(super) fn admit(&self, connection: &ProvenSecrets, given: Option<&[u8]>) -> bool {
         if self.file.is_none() {
             return true;
         }
         let given = given.unwrap_or_default();
         let lines = self.lines.read();
-        contains(&lines.secrets, given) || contains(&lines.secrets, &decoded(given))
+        let admit = |secret: &[u8]| {
+            let is_valid = contains(&lines.secrets, secret);
+            if is_valid {
+                self.connections.add(connection, secret, &lines.secrets);
+            }
+            is_valid
+        };
+        admit(given) || admit(&decoded(given))
     }
 }
 
@@ -136,16 +158,13 @@ fn decoded(line: &[u8]) -> Vec<u8> {
     lines(&text::normalize(line)).next().unwrap_or_default().to_vec()
 }
 
-/// Whether a line is a comment. A generated secret may begin with `#` too, so the rest of the line decides.
+/// Whether a line is a comment. A generated secret may begin with `#` too, so the only line of a file is a comment only if
+/// white space follows the `#`.
 fn is_comment(line: &[u8], is_alone: bool) -> bool {
     // UTF-16 without a byte order mark counts as binary, but its comments must not become secrets.
-    let line: Vec<u8> = line.iter().copied().filter(|byte| *byte != 0).collect();
-    let Some(rest) = line.strip_prefix(b"#") else { return false };
-    let is_prose = rest.contains(&b' ') && !rest.iter().any(|byte| byte.is_ascii_control() && *byte != b'\t');
-    let is_divider = rest.iter().all(u8::is_ascii_punctuation);
-    rest.first().is_some_and(u8::is_ascii_whitespace)
-        || line.len() < MIN_SECRET_BYTES
-        || !is_alone && (is_prose || is_divider)
+    let line = String::from_utf8_lossy(line).replace('\0', "");
+    let rest = text::trim(&line).strip_prefix('#');
+    rest.is_some_and(|rest| !is_alone || rest.starts_with(|next: char| next.is_ascii_whitespace()))
 }
 
 fn contains(lines: &[Vec<u8>], given: &[u8]) -> bool {
@@ -161,6 +180,12 @@ fn is_equal(a: &[u8], b: &[u8]) -> bool {
 mod tests {
     use super::*;
     use crate::disk::Real;
+
+    impl Secret {
+        fn accepts(&self, given: Option<&[u8]>) -> bool {
+            self.admit(&ProvenSecrets::default(), given)
+        }
+    }
 
     #[test]
     fn the_first_line_is_sent_and_every_line_is_accepted() {
@@ -195,9 +220,13 @@ mod tests {
     /// Goal: whoever knows only a comment is no member.
     #[test]
     fn a_comment_is_no_secret() {
-        for comment in
-            ["# the secret of the cluster", "#the secret of the cluster", "#prod", "#-----------------"]
-        {
+        for comment in [
+            "# the secret of the cluster",
+            "#the secret of the cluster",
+            "#prod",
+            "#fedcba9876543210",
+            " \t#fedcba9876543210",
+        ] {
             let secret =
                 loaded(format!("\u{feff}{comment}\r\n0123456789abcdef\r\n").as_bytes()).expect(comment);
             assert_eq!(secret.sent().as_deref(), Some(&b"0123456789abcdef"[..]), "{comment}");
@@ -206,7 +235,10 @@ mod tests {
             let secret = loaded(&unmarked(&format!("{comment}\n0123456789abcdef"))).expect(comment);
             assert_eq!(secret.sent(), Some(unmarked("0123456789abcdef")), "{comment}");
         }
-        assert!(loaded(b"# put the secret below this line\n").is_err());
+        for only_comments in ["# put the secret below this line\n", "#0123456789abcdef\n#fedcba9876543210\n"]
+        {
+            assert!(loaded(only_comments.as_bytes()).is_err(), "{only_comments}");
+        }
     }
 
     /// Goal: a node sends and accepts the same bytes as a version that takes the first line byte for byte.
@@ -227,8 +259,6 @@ mod tests {
             assert!(secret.accepts(Some(file.trim_ascii())), "{file:?}");
             assert_eq!(plain.accepts(Some(file.trim_ascii())), !odd.contains(&file), "{file:?}");
         }
-        let rotating = loaded(b"0123456789abcdef\n#0123456789abcdef\n").expect("two secrets");
-        assert!(rotating.accepts(Some(b"#0123456789abcdef")));
     }
 
     #[test]

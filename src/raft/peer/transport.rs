@@ -17,6 +17,7 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::{Duration, sleep};
 
+use super::revocable::{ProvenSecrets, Revocable};
 use crate::telemetry::network;
 
 /// Delay after a failed accept. Without free file descriptors the next one would fail at once.
@@ -50,6 +51,11 @@ impl Connection {
     /// A connection over `stream`.
     pub fn new(stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static) -> Connection {
         Connection(Box::new(stream))
+    }
+
+    /// Makes this connection end when `secrets` are withdrawn.
+    pub(super) fn revocable(self, secrets: ProvenSecrets) -> Connection {
+        Connection::new(Revocable::new(self.0, secrets))
     }
 }
 

@@ -20,6 +20,9 @@ use tokio::sync::Notify;
 use tokio::time::{Instant, Sleep, sleep_until};
 use tonic::transport::server::Connected;
 
+use super::revocable::{ProvenSecrets, Revocable};
+use super::secret::Secret;
+
 /// Most connections without proof.
 pub(super) const MAX_UNPROVEN: usize = 64;
 
@@ -49,6 +52,8 @@ struct State {
     is_proven: AtomicBool,
     /// The secret that the other side has proven in the challenge.
     secret: OnceLock<Vec<u8>>,
+    /// That secret, or those that its calls have carried.
+    secrets: ProvenSecrets,
     /// A newer connection has taken its place.
     is_cut: AtomicBool,
     cut: Notify,
@@ -61,6 +66,7 @@ impl UnprovenLimit {
             admission: self.clone(),
             is_proven: AtomicBool::new(false),
             secret: OnceLock::new(),
+            secrets: ProvenSecrets::default(),
             is_cut: AtomicBool::new(false),
             cut: Notify::new(),
         });
@@ -75,7 +81,7 @@ impl UnprovenLimit {
         unproven.push_back(Arc::downgrade(&state));
         drop(unproven);
         let watch = Some(Box::pin(watch(Arc::clone(&state), Instant::now() + PROOF_TIMEOUT)) as Watch);
-        Guarded { io, proof: Proof(state), watch, unread: None }
+        Guarded { io: Revocable::new(io, state.secrets.clone()), proof: Proof(state), watch, unread: None }
     }
 }
 
@@ -94,10 +100,10 @@ impl Proof {
         self.0.secret.get_or_init(|| secret.to_vec());
     }
 
-    /// The secret that counts for a call or a stream that carries `sent`. The node checks it for each of them, because
-    /// it may have been withdrawn since the challenge.
-    pub(crate) fn secret_or(&self, sent: Option<Vec<u8>>) -> Option<Vec<u8>> {
-        self.0.secret.get().cloned().or(sent)
+    /// Whether the other side knows a secret: that of the challenge, or else `sent`. The withdrawal of that secret then
+    /// ends the connection.
+    pub(crate) fn admit(&self, secret: &Secret, sent: Option<&[u8]>) -> bool {
+        secret.admit(&self.0.secrets, self.0.secret.get().map(Vec::as_slice).or(sent))
     }
 
     /// Records that the other side is a peer. Returns `false` if there are too many connections of peers
@@ -129,9 +135,9 @@ impl Drop for State {
 
 type Watch = Pin<Box<dyn Future<Output = ()> + Send>>;
 
-/// A connection that closes itself unless it is proved in time.
+/// A connection that closes itself unless it is proved in time, and when its secret is withdrawn.
 pub(crate) struct Guarded<IO> {
-    io: IO,
+    io: Revocable<IO>,
     proof: Proof,
     /// `None` once it is proved.
     watch: Option<Watch>,

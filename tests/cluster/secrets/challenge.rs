@@ -3,7 +3,7 @@
 use std::io::{Read, Write};
 
 use super::rig::{
-    Caller, SECRET, accepts, connect, opens_stream, read, start_all, with_secret, write_secrets,
+    Caller, OTHER_SECRET, SECRET, accepts, connect, opens_stream, read, start_all, with_secret, write_secrets,
 };
 use super::stranger::{Stranger, elicit_proof, next_bytes, send_challenge};
 use crate::harness::authority::Authority;
@@ -11,8 +11,6 @@ use crate::harness::cluster::{Cluster, await_ready, cluster, leader_of, serves, 
 use crate::harness::link::Link;
 use crate::harness::shards::{self, HIGH, LOW};
 use crate::harness::{Node, eventually};
-
-const OTHER_SECRET: &str = "another secret, which is as long";
 
 /// Three nodes, of which the returned follower was killed.
 fn without_a_follower() -> (Cluster, Vec<Node>, usize) {

@@ -5,3 +5,4 @@ mod disclosure;
 mod raise;
 pub(crate) mod rig;
 pub(crate) mod stranger;
+mod withdrawal;

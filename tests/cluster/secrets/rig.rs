@@ -9,6 +9,7 @@ use crate::harness::cluster::{Cluster, await_ready, settled};
 use crate::harness::{Node, PATIENCE};
 
 pub(crate) const SECRET: &str = "0123456789abcdef0123456789abcdef";
+pub(super) const OTHER_SECRET: &str = "another secret, which is as long";
 
 /// The first two bytes of both sides, and their length together with a nonce.
 pub(super) const HEAD: [u8; 2] = [0x8A, 1];

@@ -445,6 +445,10 @@ fn a_secret_is_generated_once() {
     program(&["generate", "secret"]).args([&file, &other]).output().expect("it runs");
     assert_eq!(std::fs::read_to_string(&file).expect("it is there"), secret);
     assert_ne!(std::fs::read_to_string(&other).expect("it is there"), secret, "each is of its own");
+    std::fs::write(&other, "#0123456789abcdef\n").expect("it can be written");
+    let commented = program(&["generate", "secret", "--exchange"]).arg(&other).output().expect("it runs");
+    assert!(complaint(&commented).contains("would be a comment"), "{commented:?}");
+    assert_eq!(std::fs::read_to_string(&other).expect("it is there"), "#0123456789abcdef\n");
     let nowhere = program(&["generate", "secret", "/no/such/place"]).output().expect("it runs");
     assert!(said(&nowhere).1 == 74 && complaint(&nowhere).contains("/no/such/place"), "{nowhere:?}");
 
