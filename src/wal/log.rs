@@ -186,6 +186,14 @@ impl Wal {
         });
     }
 
+    /// Writes and syncs the last vote of a group again, which shows that the disk can store one.
+    pub(crate) fn rewrite_vote(&self, group: u16, done: Callback) {
+        self.submit(true, done, |inner| {
+            let vote = inner.groups.get(&group).and_then(|kept| kept.state.vote);
+            Ok(vote.map_or(Work::Nothing, |vote| Work::Vote { group, vote }))
+        });
+    }
+
     /// Saves a vote that may be lost in a crash. It shares the sync of the next write, or is written after an idle second.
     pub(crate) fn defer_vote(&self, group: u16, vote: Vote) {
         self.inner(|inner| {

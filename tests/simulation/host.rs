@@ -25,6 +25,9 @@ pub(crate) const DATA: &str = "/data";
 /// The file of the cluster secret, on the same disk.
 const SECRET_FILE: &str = "/secret";
 
+/// The content of that file at each start.
+pub(crate) const SECRET: &str = "the secret of the simulation";
+
 /// The port of host 0.
 const PORT: u16 = 7_000;
 
@@ -138,6 +141,11 @@ impl Host {
         *self.has_secret.lock() = true;
     }
 
+    /// Replaces the file of secrets of its running process.
+    pub(crate) fn write_secrets(&self, lines: &str) {
+        self.life.lock().as_ref().expect("it runs").disk.faulty.put(SECRET_FILE.as_ref(), lines.as_bytes());
+    }
+
     fn options(&self, disk: &SlowDisk) -> Options {
         Options {
             wal: wal::Config { segment_bytes: 64 << 10, cache_bytes: 32 << 10, ..wal::Config::default() },
@@ -184,7 +192,7 @@ impl Host {
     pub(crate) fn start(self: &Arc<Self>) {
         let faulty = self.image.lock().clone();
         if *self.has_secret.lock() {
-            faulty.put(SECRET_FILE.as_ref(), b"the secret of the simulation");
+            faulty.put(SECRET_FILE.as_ref(), SECRET.as_bytes());
         }
         let random = self.random.lock().fork(1);
         let disk = SlowDisk::new(faulty, self.threads.clone(), random, Arc::clone(&self.latency_us));
@@ -281,6 +289,11 @@ impl Host {
     /// The contents of the disk while no process runs.
     pub(crate) fn image(&self) -> Faulty {
         self.image.lock().clone()
+    }
+
+    /// Replaces the disk with a copy of `image`, while no process runs.
+    pub(crate) fn set_image(&self, image: &Faulty) {
+        *self.image.lock() = image.after_kill();
     }
 
     /// Sets the election timeout from its next start on.

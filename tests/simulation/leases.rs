@@ -269,9 +269,18 @@ fn a_cancelled_transfer_leaves_no_lease() {
         // The read leases end, so the transfer begins at once.
         sleep(6 * SECOND).await;
         let (at, leader) = rig.leader();
-        (1..3).for_each(|n| rig.net.set((at + n) % 3, at, Way { cut: true, ..WHOLE }));
+        let followers = [1, 2].map(|n| (at + n) % 3);
+        let one_way_us = MOMENT.as_micros() as u64;
+        followers
+            .iter()
+            .for_each(|to| rig.net.set(at, *to, Way { delay_us: (one_way_us, one_way_us), ..WHOLE }));
         let transfer = leader.transfer_leadership(None, Instant::now() + SECOND);
-        timeout(MOMENT, transfer).await.expect_err("it hears of no successor");
+        let (transfer, ()) = tokio::join!(timeout(3 * MOMENT, transfer), async {
+            // The followers have confirmed their disks by now, and the transfer is still on its way.
+            sleep(MOMENT * 3 / 2).await;
+            followers.iter().for_each(|from| rig.net.set(*from, at, Way { cut: true, ..WHOLE }));
+        });
+        transfer.expect_err("it hears of no successor");
         // The successor may have won its election by now, and have a lease of its own.
         for reader in rig.local_readers() {
             let role = rig.node(reader).expect("it runs").status().role;

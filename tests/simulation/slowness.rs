@@ -7,7 +7,7 @@ use futures_util::future::join_all;
 use kvorum::raft::{ClusterError, Node};
 use tokio::time::{Duration, Instant, sleep};
 
-use crate::host::{Crash, Host};
+use crate::host::{Crash, Host, SECRET};
 use crate::net::{Net, WHOLE, Way, distant};
 use crate::random::Random;
 use crate::redis::{Connection, Reply};
@@ -91,6 +91,24 @@ impl Cluster {
         let write = async || Connection::open(&self.hosts[at]).expect("it serves").call("SET k 1").await;
         eventually("a write succeeds", async || write().await == Reply::Null).await;
         began.elapsed()
+    }
+
+    /// On slow links: waits until the followers have stored a vote for a transfer that has just begun, and the leader knows
+    /// it. The transfer itself has not reached them yet.
+    async fn await_probes(&self, leader: usize) {
+        let syncs = |at| self.node(at).status().wal.fsync_us.counts.iter().sum::<u64>();
+        let followers = [1, 2].map(|n| (leader + n) % 3).map(|at| (at, syncs(at)));
+        eventually("they sync", async || followers.iter().all(|(at, before)| syncs(*at) > *before)).await;
+        sleep(Duration::from_millis(SLOW_LINKS.round_trip_ms * 3 / 4)).await;
+    }
+
+    /// Lets the next sync of each host take longer than a test watches it.
+    fn hang(&self, hosts: &[usize]) {
+        hosts.iter().for_each(|at| self.hosts[*at].set_sync_ms(40_000));
+    }
+
+    async fn call(&self, at: usize, command: &str) -> Reply {
+        Connection::open(&self.hosts[at]).expect("it serves").call(command).await
     }
 
     /// Runs `work` while clients at all hosts but `spared` get only right replies.
@@ -290,6 +308,105 @@ fn a_hung_follower_is_not_ready_once_it_falls_behind() {
     });
 }
 
+/// Goal: a leader whose disk hangs stays if the successor, or the voter that it needs, cannot store a vote. All nodes then go
+/// on serving reads.
+#[test]
+fn a_hung_leader_hands_over_only_to_working_disks() {
+    for hung_followers in [2, 1] {
+        with_each(&[FAST], async |cluster, _| {
+            let (leader, term) = (cluster.leader(), cluster.term());
+            let followers = [1, 2].map(|n| (leader + n) % 3);
+            cluster.hang(&[leader]);
+            // The followers commit this write, and their logs are idle when their disks begin to hang.
+            Connection::open(&cluster.hosts[leader]).expect("it serves").send_and_close("INCR n").await;
+            sleep(Duration::from_millis(2_500)).await;
+            cluster.hang(&followers[..hung_followers]);
+            sleep(20 * SECOND).await;
+            for at in 0..3 {
+                assert_eq!(cluster.call(at, "GET n").await, Reply::Number(1));
+                assert!(cluster.hosts[at].is_ready());
+            }
+            cluster.slow_down(&FAST);
+            assert_eq!(cluster.term(), term);
+            cluster.time_to_write(leader).await;
+            cluster.settle().await;
+        });
+    }
+}
+
+/// Goal: if the disks begin to hang in the middle of a transfer, nobody can lead, and no node claims to be ready.
+#[test]
+fn nodes_whose_votes_hang_are_not_ready() {
+    with_each(&[SLOW_LINKS], async |cluster, _| {
+        sleep(5 * SECOND).await;
+        let leader = cluster.leader();
+        let node = cluster.node(leader);
+        let (transfer, ()) =
+            tokio::join!(node.transfer_leadership(None, Instant::now() + REQUEST_TIMEOUT), async {
+                cluster.await_probes(leader).await;
+                cluster.hang(&[0, 1, 2]);
+            });
+        assert!(matches!(transfer, Err(ClusterError::Unknown(_))), "{transfer:?}");
+        sleep(12 * SECOND).await;
+        for at in 0..3 {
+            assert!(
+                !cluster.hosts[at].is_ready() || cluster.call(at, "GET n").await == Reply::Null,
+                "host {at}"
+            );
+        }
+        cluster.slow_down(&FAST);
+        cluster.time_to_write(leader).await;
+        cluster.settle().await;
+    });
+}
+
+/// Goal: the status blames the disk of a former leader that cannot store the new term, and not its network.
+#[test]
+fn a_former_leader_with_a_hung_disk_is_not_silent() {
+    with_each(&[FAST], async |cluster, _| {
+        let former = cluster.leader();
+        let other = (former + 1) % 3;
+        let id = cluster.node(former).status().node;
+        cluster.hang(&[former]);
+        cluster.time_to_write(other).await;
+        sleep(10 * SECOND).await;
+        for at in [other, former].repeat(10) {
+            let members = cluster.node(at).cluster().await.members;
+            let member = members.iter().find(|member| member.node == id).expect("a member");
+            assert_eq!(member.trouble.as_deref(), Some("its disk hangs"), "at host {at}");
+            assert!(member.silent.is_some_and(|time| time < 2 * SECOND), "{member:?}");
+            sleep(SECOND / 4).await;
+        }
+        cluster.hosts[former].crash(Crash::Power);
+        sleep(5 * SECOND).await;
+        let members = cluster.node(other).cluster().await.members;
+        assert_eq!(members.iter().filter(|member| member.silent >= Some(2 * SECOND)).count(), 1);
+    });
+}
+
+/// Goal: heartbeats do not pause for the handshake with a new secret, which takes longer than an election timeout.
+#[test]
+fn a_rotation_on_slow_links_causes_no_election() {
+    with_each(&[SLOW_LINKS], async |cluster, _| {
+        for host in &cluster.hosts {
+            host.crash(Crash::Kill);
+            host.give_secret();
+            host.start();
+        }
+        cluster.settle().await;
+        let term = cluster.term();
+        let new = "the new secret of the simulation";
+        let rotation = async {
+            for lines in [format!("{SECRET}\n{new}"), format!("{new}\n{SECRET}"), new.to_owned()] {
+                cluster.hosts.iter().for_each(|host| host.write_secrets(&lines));
+                sleep(5 * SECOND).await;
+            }
+        };
+        cluster.under_load(None, rotation).await;
+        assert_eq!(cluster.term(), term);
+    });
+}
+
 /// Goal: a vote is on disk although the victory that follows it is not, so no term gets two leaders.
 #[test]
 fn a_power_cut_right_after_an_election_keeps_the_term() {
@@ -327,12 +444,17 @@ fn a_leader_without_a_majority_releases_its_follower() {
 /// Goal: a leader whose successor has just died does not take its role back, because it may be stopping.
 #[test]
 fn a_failed_transfer_ends_with_the_third_voter() {
-    with_each(&[FAST, SLOW_DISKS], async |cluster, _| {
+    with_each(&[SLOW_LINKS, Hosting { round_trip_ms: 200, ..SLOW_DISKS }], async |cluster, _| {
+        sleep(5 * SECOND).await;
         let leader = cluster.leader();
         let [dead, third] = [1, 2].map(|n| (leader + n) % 3);
         let to = Some(cluster.node(dead).status().node);
-        cluster.hosts[dead].crash(Crash::Power);
-        let transfer = cluster.node(leader).transfer_leadership(to, Instant::now() + REQUEST_TIMEOUT).await;
+        let node = cluster.node(leader);
+        let (transfer, ()) =
+            tokio::join!(node.transfer_leadership(to, Instant::now() + 2 * REQUEST_TIMEOUT), async {
+                cluster.await_probes(leader).await;
+                cluster.hosts[dead].crash(Crash::Power);
+            });
         let winner = cluster.node(third).status().node.0;
         assert_eq!(transfer, Err(ClusterError::Refused(format!("member {winner} won the election instead"))));
     });

@@ -13,7 +13,6 @@ use openraft::async_runtime::WatchReceiver;
 use openraft::{ChangeMembers, RaftMetrics};
 use tokio::time::{Duration, Instant, timeout};
 
-use super::latency::HUNG_DISK;
 use super::membership::Members;
 use crate::boxed::{boxed, join_all};
 use crate::member::Member;
@@ -237,14 +236,16 @@ impl Members {
                 }
             }
             if !self.leader.is_alone() {
-                self.wait_for_answers(deadline, || self.pick_successor(to).is_some()).await;
+                self.wait_for_answers(deadline, || self.pick_successor(to, &self.working_voters()).is_some())
+                    .await;
             }
+            let voters = self.probe_voters(to, deadline.saturating_duration_since(Instant::now()) / 2).await;
             // A change of the membership may remove the successor, and then nobody leads until an election. A change that
             // hangs must leave time for the transfer.
             let max_wait = deadline.saturating_duration_since(Instant::now()) / 2;
             let _turn = timeout(max_wait, self.change_lock.lock()).await;
             self.check_leads()?;
-            let target = self.pick_successor(to).ok_or_else(|| self.transfer_refusal(to))?;
+            let target = self.pick_successor(to, &voters).ok_or_else(|| self.transfer_refusal(to))?;
             tracing::info!(to = target, "this leader transfers leadership");
             let suspension = self.hard_state.grants.suspend().await;
             self.leader.transfer_term.fetch_max(self.leader.term(), Ordering::SeqCst);
@@ -260,47 +261,9 @@ impl Members {
         .await
     }
 
-    /// The reason why leadership cannot move to `to`, or to any other voter.
-    fn transfer_refusal(&self, to: Option<u64>) -> ClusterError {
-        let metrics = self.raft.metrics();
-        let metrics = metrics.borrow_watched();
-        let voters = || metrics.membership_config.voter_ids().filter(|voter| *voter != self.leader.node);
-        let refused = |what: &str| ClusterError::Refused(what.into());
-        let unreachable = |what: &str| ClusterError::Unreachable(what.into());
-        match to {
-            Some(to) if !voters().any(|voter| voter == to) => refused("it is not a voter"),
-            Some(to) if !self.is_present(to) => unreachable("it is unreachable"),
-            Some(to) if self.has_hung_disk(to) => refused(HUNG_DISK),
-            Some(_) => refused("it has not caught up yet"),
-            None if voters().next().is_none() => refused("there is no other voter"),
-            None if !voters().any(|voter| self.is_present(voter)) => {
-                unreachable("no other voter is reachable")
-            }
-            None => refused("no other voter has caught up yet"),
-        }
-    }
-
     /// Fails if this node no longer leads. It then knows too little about the others to refuse a request.
     pub(super) fn check_leads(&self) -> Result<(), ClusterError> {
         if self.raft.is_leader() { Ok(()) } else { Err(ClusterError::NoLeader) }
-    }
-
-    /// Picks the voter that leadership moves to. Only reachable, caught-up voters qualify. Prefers a voter
-    /// that has not asked to stop, then one that answered the last heartbeat, then the longest log. `only`
-    /// limits the choice to one node.
-    fn pick_successor(&self, only: Option<u64>) -> Option<u64> {
-        let metrics = self.raft.metrics();
-        let metrics = metrics.borrow_watched();
-        let voters = metrics.membership_config.voter_ids();
-        let candidates = voters.filter(|node| {
-            *node != self.leader.node
-                && only.is_none_or(|only| only == *node)
-                && self.is_present(*node)
-                && self.has_caught_up(&metrics, *node)
-        });
-        candidates.max_by_key(|node| {
-            (!self.asks_to_stop(*node), self.has_just_answered(*node), matched(&metrics, *node))
-        })
     }
 
     async fn transfer_and_wait(&self, own: u64, target: u64, deadline: Instant) -> Result<u64, ClusterError> {

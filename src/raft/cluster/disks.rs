@@ -9,6 +9,7 @@
 //! changes. The time counts anew in each term, so leadership moves for this reason at most once in that time.
 //!
 //! **A hung disk of the leader** stops all writes, so that leader hands over as soon as the others have committed without it.
+//! If no majority can store a vote, it stays, and the followers go on serving reads.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -99,7 +100,10 @@ impl VoterDisks {
 impl Members {
     /// Transfers leadership if this node's disk hangs while those of a quorum work.
     pub(crate) async fn transfer_from_hung_disk(&self) {
-        if self.config.hand_over_after.is_some() && self.sync_latency.is_outrun(self.hard_state.committed()) {
+        if self.config.hand_over_after.is_some()
+            && self.sync_latency.is_outrun(self.hard_state.committed())
+            && self.pick_successor(None, &self.working_voters()).is_some()
+        {
             tracing::warn!("the disk of this leader hangs: it transfers leadership");
             if let Err(error) = self.transfer_leader(None, Instant::now()).await {
                 tracing::info!(%error, "no voter has confirmed that it leads in place of this one");

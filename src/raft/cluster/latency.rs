@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::membership::Members;
+use super::membership::{Members, PRESENCE_TIMEOUT};
 use crate::model::{ClockOffset, NodeId};
 use crate::raft::peer::message::MemberOverview;
 use crate::raft::time::CLOCK_ADVICE;
@@ -50,6 +50,7 @@ impl Members {
                 latency.warning,
                 files,
                 member.waits_to_stop.then(|| WAITS_TO_STOP.to_owned()),
+                member.uplink_error.as_ref().map(|error| format!("it cannot connect to the leader: {error}")),
                 self.check_memory(member),
                 check_clock(member.clock_offset_ms),
                 member.unapplied.as_ref().map(|reason| format!("{NOT_APPLIED}{reason}")),
@@ -111,12 +112,20 @@ impl Members {
         Latency { sync_us, round_trip_us, is_slow: warning.is_some(), warning, ..Latency::default() }
     }
 
-    /// Whether a member stores no entries because of its disk. It still responds to heartbeats.
+    /// Whether a member stores no entries because of its disk.
     pub(super) fn has_hung_disk(&self, node: u64) -> bool {
         match node == self.leader.node {
             true => self.sync_latency.is_hung(),
-            false => self.leader.roster.report(node).is_some_and(|report| report.has_hung_disk),
+            false => {
+                self.rejects_for_hung_disk(node)
+                    || self.leader.roster.report(node).is_some_and(|report| report.has_hung_disk)
+            }
         }
+    }
+
+    /// Whether a member takes no heartbeats because it waits for its disk, such as a former leader that stores the new term.
+    pub(super) fn rejects_for_hung_disk(&self, node: u64) -> bool {
+        self.leader.roster.since_hung_rejection(node).is_some_and(|time| time < PRESENCE_TIMEOUT)
     }
 }
 

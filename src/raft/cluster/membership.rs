@@ -25,7 +25,7 @@ use crate::model::{Level, ShardId};
 use crate::raft::ClusterError;
 use crate::raft::apply::{HashComparison, Raft, Replica};
 use crate::raft::config::FOUNDERS_MAX;
-use crate::raft::log::HardState;
+use crate::raft::log::{GroupLog, HardState};
 use crate::raft::peer::message::{
     ClientsHandler, Join, Joined, PeerRequest, PeerResponse, ProbeHandler, StatsSource,
 };
@@ -77,6 +77,7 @@ pub(crate) struct Members {
     pub(super) raft: Raft,
     pub(crate) leader: Arc<LeaderTracker>,
     pub(crate) hard_state: Arc<HardState>,
+    pub(crate) log: GroupLog,
     pub(super) replica: Arc<Replica>,
     pub(crate) config: MembersConfig,
     /// Held during a change of the membership.
@@ -118,6 +119,7 @@ impl Members {
     pub(crate) fn new(
         leader: Arc<LeaderTracker>,
         hard_state: Arc<HardState>,
+        log: GroupLog,
         replica: Arc<Replica>,
         config: MembersConfig,
     ) -> Members {
@@ -125,6 +127,7 @@ impl Members {
             raft: leader.raft.clone(),
             leader,
             hard_state,
+            log,
             replica,
             config,
             change_lock: tokio::sync::Mutex::default(),
@@ -443,6 +446,11 @@ impl Members {
         }
         let asked_for = self.leader.roster.unanswered_since(node).map_or(Duration::ZERO, |at| at.elapsed());
         silence.min(asked_for + RECENT_ANSWER)
+    }
+
+    /// As [`Members::unanswered_for`], for reports. A member that rejects heartbeats because its disk hangs is not silent.
+    pub(super) fn reported_silence(&self, node: u64) -> Duration {
+        self.unanswered_for(node).min(self.leader.roster.since_hung_rejection(node).unwrap_or(Duration::MAX))
     }
 
     /// The time since a member last gave a sign of life, counted from the start of this lead at the earliest.

@@ -17,6 +17,7 @@ mod roles;
 mod shard_versions;
 mod stats;
 mod stop_grants;
+mod succession;
 mod sync_latency;
 
 pub(crate) use admin::{TRANSFER_TIMEOUT, admin_outcome, matched};

@@ -158,7 +158,7 @@ impl Notices {
                 }
                 continue;
             };
-            let answers = members.unanswered_for(*id) < PRESENCE_TIMEOUT;
+            let answers = members.reported_silence(*id) < PRESENCE_TIMEOUT;
             let delay = if answers { STREAM_TROUBLE_DELAY } else { Duration::ZERO };
             let trouble = self.members.entry(*id).or_insert_with(Trouble::begin);
             if answers && members.leader.roster.rolled_back(*id).is_some() {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use openraft::async_runtime::WatchReceiver;
-use tokio::time::{Duration, Instant, sleep};
+use tokio::time::{Duration, Instant, sleep, timeout};
 
 use super::admin::matched;
 use super::latency::{HUNG_DISK, Latencies, Latency};
@@ -91,7 +91,11 @@ pub struct MemberStatus {
 impl Members {
     /// The members as this node sees them. This is the answer to other nodes, too.
     pub(crate) async fn local_overview(&self) -> OverviewReply {
-        let Ok(effective) = self.effective().await else { return OverviewReply::default() };
+        // The raft core may wait for a hung disk.
+        let effective = timeout(OVERVIEW_TIMEOUT / 2, self.effective()).await;
+        let Ok(effective) = effective.unwrap_or_else(|_| Ok(self.leader.membership())) else {
+            return OverviewReply::default();
+        };
         let leads = self.leader.batcher.term().is_some();
         let is_elected = self.since().is_some();
         let metrics = self.raft.metrics().borrow_watched().clone();
@@ -104,7 +108,7 @@ impl Members {
             effective.nodes().filter_map(|(id, _)| Some((*id, self.trouble(*id)?))).collect();
         // Only answers count here. A member may send messages and still take none.
         let silences: BTreeMap<u64, u64> =
-            effective.nodes().map(|(id, _)| (*id, self.unanswered_for(*id).as_millis() as u64)).collect();
+            effective.nodes().map(|(id, _)| (*id, self.reported_silence(*id).as_millis() as u64)).collect();
         let tally = self.tally.lock();
         let members = effective.nodes().map(|(id, member)| {
             let (id, is_own) = (*id, *id == own);
@@ -114,7 +118,7 @@ impl Members {
                 self.leader.roster.report(id).filter(|_| is_elected)
             };
             let Latency { sync_us, round_trip_us, .. } = self.latency(id);
-            let hung_disk = (is_elected && self.has_hung_disk(id)).then(|| HUNG_DISK.to_owned());
+            let hung_disk = ((is_elected || is_own) && self.has_hung_disk(id)).then(|| HUNG_DISK.to_owned());
             MemberOverview {
                 node: id,
                 name: member.advertise.to_string(),
@@ -140,6 +144,7 @@ impl Members {
                 resident_bytes: report.as_ref().and_then(|report| report.resident_bytes),
                 clock_offset_ms: report.as_ref().map_or(0, |report| report.clock_offset_ms),
                 waits_to_stop: report.as_ref().is_some_and(|report| report.asks_to_stop && !report.may_stop),
+                uplink_error: report.as_ref().and_then(|report| report.uplink_error.clone()),
                 unapplied: report.and_then(|report| report.unapplied),
             }
         });
@@ -153,6 +158,9 @@ impl Members {
         let roster = &self.leader.roster;
         let responds = self.responds(id);
         let unheard = || roster.trouble(id, Purpose::Heartbeats).unwrap_or_else(|| "timed out".into());
+        if self.rejects_for_hung_disk(id) {
+            return Some(HUNG_DISK.to_owned());
+        }
         if self.may_answer(id) {
             return None;
         }
@@ -205,6 +213,7 @@ impl Members {
             resident_bytes: memory.advised_bytes().map(|_| memory.resident_bytes()),
             clock_offset_ms: self.clock_offset_ms.load(Ordering::Relaxed),
             unapplied: self.unapplied.lock().clone(),
+            uplink_error: self.leader.blocked_reason(),
             is_unwatched: !self.replica.is_watched(),
             election_max_ms: Some(self.raft.config().election_timeout_max),
         }

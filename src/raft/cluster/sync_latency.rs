@@ -8,6 +8,7 @@ use std::collections::VecDeque;
 use parking_lot::Mutex;
 use tokio::time::{Duration, Instant};
 
+use crate::raft::log::Unwritten;
 use crate::wal::Histogram;
 
 /// A disk with a higher percentile is slow, in microseconds. This is a bound of the buckets.
@@ -22,8 +23,8 @@ const WINDOW_SECONDS: usize = 30;
 /// The usual time of a sync is the median of this many seconds that had syncs.
 const MEDIAN_SECONDS: usize = 5;
 
-/// A disk hangs if it has stored nothing for this long while an entry waits.
-const HANG_TIME: Duration = Duration::from_secs(2);
+/// A disk hangs if it has stored nothing for this long while an entry or a vote waits.
+pub(super) const HANG_TIME: Duration = Duration::from_secs(2);
 
 /// Stands for a sync above all bounds.
 const BEYOND_US: u64 = u64::MAX;
@@ -45,12 +46,12 @@ struct Last {
     known_us: u64,
     /// The mean of each of the last seconds that had syncs.
     means_us: VecDeque<u64>,
-    /// The oldest entry that waits for the disk.
-    waiting: Option<u64>,
-    /// How long that entry has been the oldest.
+    /// The oldest record that waits for the disk.
+    waiting: Option<Unwritten>,
+    /// How long that record has been the oldest.
     waited: Duration,
-    /// That entry, if it was committed and the disk hung at the last check.
-    outrun: Option<u64>,
+    /// That record, if it was a committed entry and the disk hung at the last check.
+    outrun: Option<Unwritten>,
     /// The term in which this node leads with a slow disk, and since when it is slow.
     slow: Option<(u64, Instant)>,
 }
@@ -79,10 +80,10 @@ impl SyncLatency {
         };
     }
 
-    /// Takes the oldest entry that waits for the disk. Call this after each `interval`.
-    pub(crate) fn note_waiting(&self, index: Option<u64>, interval: Duration) {
+    /// Takes the oldest record that waits for the disk. Call this after each `interval`.
+    pub(crate) fn note_waiting(&self, record: Option<Unwritten>, interval: Duration) {
         let mut last = self.0.lock();
-        let is_same = std::mem::replace(&mut last.waiting, index) == index && index.is_some();
+        let is_same = std::mem::replace(&mut last.waiting, record) == record && record.is_some();
         last.waited = if is_same { last.waited + interval } else { Duration::ZERO };
     }
 
@@ -94,7 +95,9 @@ impl SyncLatency {
     /// calls, because disks that stall together do not recover in the same instant.
     pub(super) fn is_outrun(&self, committed: u64) -> bool {
         let mut last = self.0.lock();
-        let outrun = last.waiting.filter(|index| last.waited >= HANG_TIME && *index <= committed);
+        let is_committed =
+            |record: &Unwritten| matches!(record, Unwritten::Entry(index) if *index <= committed);
+        let outrun = last.waiting.filter(|record| last.waited >= HANG_TIME && is_committed(record));
         std::mem::replace(&mut last.outrun, outrun) == outrun && outrun.is_some()
     }
 
@@ -190,7 +193,9 @@ mod tests {
             latency.note(&histogram, None);
         }
         let after = |waiting: [Option<u64>; 3]| {
-            waiting.into_iter().for_each(|index| latency.note_waiting(index, HANG_TIME / 2));
+            waiting
+                .into_iter()
+                .for_each(|index| latency.note_waiting(index.map(Unwritten::Entry), HANG_TIME / 2));
             (latency.is_hung(), latency.sync_us())
         };
         assert_eq!(after([Some(1), Some(1), Some(2)]), (false, Some(1_100)));

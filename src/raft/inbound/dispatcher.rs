@@ -39,6 +39,10 @@ const MAX_CONCURRENT_REQUESTS: usize = 1_024;
 /// Most frames in one message, if they are ready at the same time.
 const MAX_FRAMES_PER_MESSAGE: usize = 512;
 
+/// Beside a hung disk, the raft core has this long for a heartbeat. It handles none while it waits for a vote or a truncation,
+/// and the leader could not tell that from a broken network.
+const HUNG_CORE_TIMEOUT: Duration = Duration::from_millis(300);
+
 /// Answers the messages of peers.
 pub(crate) struct Dispatcher {
     bootstrap: Arc<BootstrapState>,
@@ -326,8 +330,8 @@ impl MemberHandles {
                     request,
                 ))
             }
-            PeerRequest::SyncLog(()) => {
-                PeerResponse::Accepted(message::Accepted { is_accepted: sync_wal(&self.wal).await })
+            PeerRequest::SyncLog(request) => {
+                PeerResponse::Accepted(message::Accepted { is_accepted: self.sync_log(request).await })
             }
             PeerRequest::Diverged(diverged) => {
                 self.members.has_diverged(&diverged);
@@ -343,6 +347,10 @@ impl MemberHandles {
         })
     }
 
+    async fn sync_log(&self, request: message::SyncLog) -> bool {
+        if request.rewrites_vote { self.members.log.rewrite_vote().await } else { sync_wal(&self.wal).await }
+    }
+
     fn confirm(&self, confirm: message::Confirm) -> message::Confirmed {
         let vote = convert::from_vote(confirm.vote);
         let confirmed = self.barrier.hard_state.confirms(&vote) && !self.closing.load(Ordering::Relaxed);
@@ -352,7 +360,12 @@ impl MemberHandles {
     async fn heartbeat(&self, append: message::Append) -> Result<message::Appended, Rejection> {
         note(&self.barrier, &append);
         let request = convert::append_request(append).map_err(|_| Rejection::Malformed)?;
-        let response = self.raft.append_entries(request).await.map_err(|_| Rejection::Stopping)?;
+        let response = self.raft.append_entries(request);
+        let response = match self.members.sync_latency.is_hung() {
+            true => timeout(HUNG_CORE_TIMEOUT, response).await.map_err(|_| Rejection::HungDisk)?,
+            false => response.await,
+        };
+        let response = response.map_err(|_| Rejection::Stopping)?;
         let clocks = Some(clocks_message(self.barrier.time.clocks()));
         let report = Some(Box::new(self.members.report()));
         Ok(message::Appended { report, ..convert::appended(&response, clocks) })

@@ -2,6 +2,9 @@
 
 use std::ops::Range;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use tokio::sync::oneshot;
 
 use super::entry_traces::EntryTraces;
 use crate::raft::run_long;
@@ -26,13 +29,30 @@ pub(crate) struct GroupLog {
     wal: Wal,
     group: GroupId,
     traces: Arc<EntryTraces>,
+    votes: Arc<VoteCounts>,
+}
+
+/// The votes that this process has submitted to the log, and those whose write has ended.
+#[derive(Default)]
+struct VoteCounts {
+    submitted: AtomicU64,
+    ended: AtomicU64,
+}
+
+/// A record that waits for the disk.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Unwritten {
+    /// The entry with this index.
+    Entry(u64),
+    /// The vote that follows this many others.
+    Vote(u64),
 }
 
 /// Each method calls the method of the same name of [`Wal`]. A read that waits for the disk delays no other
 /// task.
 impl GroupLog {
     pub(crate) fn new(wal: &Wal, group: GroupId) -> GroupLog {
-        GroupLog { wal: wal.clone(), group, traces: Arc::default() }
+        GroupLog { wal: wal.clone(), group, traces: Arc::default(), votes: Arc::default() }
     }
 
     /// The group of this log.
@@ -57,8 +77,11 @@ impl GroupLog {
         self.wal.log_id(self.group.0, index)
     }
 
-    pub(crate) fn first_unwritten(&self) -> Option<u64> {
-        self.wal.first_unwritten(self.group.0)
+    /// The oldest entry that waits for the disk, or else the oldest such vote.
+    pub(crate) fn first_unwritten(&self) -> Option<Unwritten> {
+        let ended = self.votes.ended.load(Ordering::Relaxed);
+        let vote = (ended < self.votes.submitted.load(Ordering::Relaxed)).then_some(Unwritten::Vote(ended));
+        self.wal.first_unwritten(self.group.0).map(Unwritten::Entry).or(vote)
     }
 
     pub(crate) fn write_inline(&self) {
@@ -95,7 +118,22 @@ impl GroupLog {
     }
 
     pub(crate) fn save_vote(&self, vote: Vote, done: Callback) {
-        self.wal.save_vote(self.group.0, vote, done);
+        self.wal.save_vote(self.group.0, vote, self.count_vote(done));
+    }
+
+    /// Returns whether the disk has stored the vote. It does not return while the disk hangs.
+    pub(crate) async fn rewrite_vote(&self) -> bool {
+        has_succeeded(|done| self.wal.rewrite_vote(self.group.0, self.count_vote(done))).await
+    }
+
+    /// Counts a vote as unwritten until the returned callback is called.
+    fn count_vote(&self, done: Callback) -> Callback {
+        let votes = Arc::clone(&self.votes);
+        votes.submitted.fetch_add(1, Ordering::Relaxed);
+        Box::new(move |result| {
+            votes.ended.fetch_add(1, Ordering::Relaxed);
+            done(result);
+        })
     }
 
     pub(super) fn defer_vote(&self, vote: Vote) {
@@ -118,14 +156,18 @@ impl GroupLog {
         self.wal.save_committed(self.group.0, id);
     }
 
-    pub(super) fn truncate_after(&self, to: Option<LogId>, done: Callback) {
+    pub(crate) fn truncate_after(&self, to: Option<LogId>, done: Callback) {
         self.wal.truncate_after(self.group.0, to, done);
     }
 }
 
 /// Waits until all entries so far are on disk, in interval mode too. Returns `false` if the log has failed or closed.
 pub(crate) async fn sync_wal(wal: &Wal) -> bool {
-    let (sender, receiver) = tokio::sync::oneshot::channel();
-    wal.sync(Box::new(move |result| _ = sender.send(result.is_ok())));
+    has_succeeded(|done| wal.sync(done)).await
+}
+
+async fn has_succeeded(submit: impl FnOnce(Callback)) -> bool {
+    let (sender, receiver) = oneshot::channel();
+    submit(Box::new(move |result| _ = sender.send(result.is_ok())));
     receiver.await.unwrap_or(false)
 }

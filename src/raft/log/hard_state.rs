@@ -77,6 +77,11 @@ impl HardState {
         self.vote.lock().is_none_or(|promised| promised <= *vote)
     }
 
+    /// Whether the last vote accepts `node` as the leader. Raft goes on naming a former leader until a later vote is on disk.
+    pub(crate) fn follows(&self, node: u64) -> bool {
+        self.vote.lock().is_some_and(|vote| vote.committed && *vote.leader_id.node_id() == node)
+    }
+
     /// The last vote; `None` if this node has never voted.
     pub(crate) fn promised(&self) -> Option<Vote> {
         *self.vote.lock()

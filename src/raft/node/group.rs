@@ -126,8 +126,13 @@ impl Group {
             election,
         ));
         let config = members_config(options, advertise);
-        let members =
-            Members::new(Arc::clone(&leader), Arc::clone(&hard_state), Arc::clone(&replica), config);
+        let members = Members::new(
+            Arc::clone(&leader),
+            Arc::clone(&hard_state),
+            log.clone(),
+            Arc::clone(&replica),
+            config,
+        );
         // A sole voter has made no promise to another member.
         let must_be_quiet = peers == Peers::Voters && hard_state.promised().is_some();
         Group {

@@ -14,7 +14,7 @@ use crate::raft::inbound::ShardHandler;
 use crate::raft::log::sync_wal;
 use crate::raft::peer::message::{
     ClientsHandler, ClientsReply, ClientsRequest, PeerRequest, PeerResponse, Probe, ProbeHandler, StatsReply,
-    StatsRequest, StatsSource,
+    StatsRequest, StatsSource, SyncLog,
 };
 use crate::raft::peer::{CallError, Link};
 
@@ -99,7 +99,7 @@ impl Peers<'_> {
         }
         let Some(handle) = self.group.leader.roster.handle(node) else { return false };
         let timeout = deadline.saturating_duration_since(Instant::now());
-        let response = handle.call(PeerRequest::SyncLog(()), timeout).await;
+        let response = handle.call(PeerRequest::SyncLog(SyncLog::default()), timeout).await;
         matches!(response, Ok(PeerResponse::Accepted(reply)) if reply.is_accepted)
     }
 

@@ -13,7 +13,7 @@ use super::rollback::RollbackDetector;
 use super::roster::{Heartbeat, Roster};
 use crate::boxed::boxed;
 use crate::raft::peer::message::{Append, Appended, PeerRequest, PeerResponse};
-use crate::raft::peer::{CallError, Purpose};
+use crate::raft::peer::{CallError, Purpose, Rejection};
 use crate::raft::time::ClusterTime;
 use crate::raft::types::TypeConfig;
 
@@ -80,6 +80,9 @@ impl HeartbeatSender {
             }
             None => Err(CallError::Unsent("no address is known".into())),
         };
+        if matches!(response, Err(CallError::Refused(Rejection::HungDisk))) {
+            self.roster.note_hung_rejection(self.id);
+        }
         match &response {
             Ok(_) => backoff.succeeded(),
             Err(CallError::Lost(_)) => backoff.unanswered(&CallError::Lost("timed out".into())),

@@ -38,6 +38,8 @@ struct Inner {
     answers: Mutex<BTreeMap<u64, (Instant, Report)>>,
     /// When each member was sent the first heartbeat after its last answer.
     unanswered: Mutex<BTreeMap<u64, Instant>>,
+    /// When each member last rejected a heartbeat because its disk hangs, unless it has answered one since.
+    hung_rejections: Mutex<BTreeMap<u64, Instant>>,
     /// Whether each member's disk was full at its last answer to a heartbeat or to a request for its vote.
     disks: Mutex<BTreeMap<u64, (Instant, bool)>>,
     /// For each member the last heartbeat that it accepted from this node as leader.
@@ -138,6 +140,7 @@ impl Roster {
             followed,
             acknowledged,
             unanswered: Mutex::default(),
+            hung_rejections: Mutex::default(),
             snapshots: Mutex::default(),
             purge_index: watch::Sender::new(0),
             quorum_lost: AtomicBool::new(false),
@@ -197,6 +200,17 @@ impl Roster {
         self.note_disk(id, report.out_of_disk);
         self.0.answers.lock().insert(id, (Instant::now(), report));
         self.0.unanswered.lock().remove(&id);
+        self.0.hung_rejections.lock().remove(&id);
+    }
+
+    /// Records that a member has rejected a heartbeat because its disk hangs. That is no answer: it counts for no quorum.
+    pub(super) fn note_hung_rejection(&self, id: u64) {
+        self.0.hung_rejections.lock().insert(id, Instant::now());
+    }
+
+    /// The time since the last such rejection, if no answer has followed it.
+    pub(crate) fn since_hung_rejection(&self, id: u64) -> Option<Duration> {
+        self.0.hung_rejections.lock().get(&id).map(Instant::elapsed)
     }
 
     /// Records whether a member's disk is full.
@@ -383,6 +397,7 @@ impl Roster {
         members.retain(|id, _| membership.get_node(id).is_some());
         self.0.answers.lock().retain(|id, _| membership.get_node(id).is_some());
         self.0.unanswered.lock().retain(|id, _| membership.get_node(id).is_some());
+        self.0.hung_rejections.lock().retain(|id, _| membership.get_node(id).is_some());
         self.0.disks.lock().retain(|id, _| membership.get_node(id).is_some());
         self.0.followed.lock().retain(|id, _| membership.get_node(id).is_some());
         self.0.backoff.lock().retain(|(id, _), _| membership.get_node(id).is_some());

@@ -77,6 +77,8 @@ pub(crate) enum Rejection {
     Memory,
     #[error("the request arrives too slowly for its timeout")]
     Slow,
+    #[error("its disk hangs")]
+    HungDisk,
     /// Only the caller gives this reason, so it is in no message and no metric.
     #[error(
         "the node runs version 0.6 or earlier and needs the secret itself, which this node does not send: upgrade it"
@@ -86,7 +88,7 @@ pub(crate) enum Rejection {
 
 impl Rejection {
     /// All reasons that a receiver sends.
-    const ALL: [Rejection; 15] = [
+    const ALL: [Rejection; 16] = [
         Rejection::Secret,
         Rejection::Malformed,
         Rejection::Cluster,
@@ -102,6 +104,7 @@ impl Rejection {
         Rejection::RolledBack,
         Rejection::Memory,
         Rejection::Slow,
+        Rejection::HungDisk,
     ];
 
     /// The name in messages and metrics.
@@ -122,6 +125,7 @@ impl Rejection {
             Rejection::RolledBack => "rolled-back",
             Rejection::Memory => "memory",
             Rejection::Slow => "slow",
+            Rejection::HungDisk => "hung-disk",
             Rejection::Outdated => "outdated",
         }
     }

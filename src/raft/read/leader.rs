@@ -56,6 +56,8 @@ pub(crate) struct LeaderTracker {
     pub(crate) transfer_term: AtomicU64,
     /// The term whose leader this node hears but [cannot connect to](super::uplink), or 0.
     pub(super) blocked_term: AtomicU64,
+    /// The error of the last attempt in that term.
+    pub(super) blocked_by: Mutex<String>,
 }
 
 impl LeaderTracker {
@@ -80,6 +82,7 @@ impl LeaderTracker {
             alone: Arc::default(),
             transfer_term: AtomicU64::new(0),
             blocked_term: AtomicU64::new(0),
+            blocked_by: Mutex::default(),
         }
     }
 
@@ -94,7 +97,7 @@ impl LeaderTracker {
             return self.check_quorum(term).then_some(self.node);
         }
         let leader = self.raft.server_metrics().borrow_watched().current_leader?;
-        (leader != self.node && self.is_heard(leader) && self.can_leader_serve()).then_some(leader)
+        (leader != self.node && self.is_heard(leader) && self.can_serve(leader)).then_some(leader)
     }
 
     /// Whether this node hears its leader, but cannot connect to it.
@@ -102,8 +105,14 @@ impl LeaderTracker {
         self.blocked_term.load(Ordering::Relaxed) >= self.term().max(1)
     }
 
-    fn can_leader_serve(&self) -> bool {
-        !self.roster.quorum_lost() && !self.is_blocked()
+    /// The reason why this node cannot connect to the leader that it hears.
+    pub(crate) fn blocked_reason(&self) -> Option<String> {
+        self.is_blocked().then(|| self.blocked_by.lock().clone())
+    }
+
+    /// A node that has voted since takes no news from that leader, so it would never learn of a lost quorum.
+    fn can_serve(&self, leader: u64) -> bool {
+        self.hard_state.follows(leader) && !self.roster.quorum_lost() && !self.is_blocked()
     }
 
     /// Whether this node leads with a quorum, or has heard its leader within this time. `None` while an election is in
@@ -151,7 +160,7 @@ impl LeaderTracker {
     pub(super) fn quorum_heard(&self) -> Option<Instant> {
         let Some(term) = self.batcher.term() else {
             let leader = self.raft.server_metrics().borrow_watched().current_leader?;
-            return self.roster.last_heard(leader).filter(|_| self.can_leader_serve());
+            return self.roster.last_heard(leader).filter(|_| self.can_serve(leader));
         };
         self.majority_heard(&*self.hard_state.membership()?).max(Some(self.leads_since(term)))
     }

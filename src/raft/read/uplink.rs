@@ -22,10 +22,11 @@ impl LeaderTracker {
             let term = self.term();
             let since = Instant::now();
             while let Some(error) = self.uplink_error(term).await {
+                *self.blocked_by.lock() = error.to_string();
                 if since.elapsed() >= self.silent_after
                     && self.blocked_term.swap(term, Ordering::Relaxed) == 0
                 {
-                    tracing::warn!(%error, "this node hears the leader but cannot connect to it: check firewalls and peer.advertise");
+                    tracing::warn!(%error, "this node hears the leader but cannot connect to it: check firewalls, peer.advertise and the cluster secret");
                 }
                 ticks.tick().await;
             }

@@ -266,6 +266,9 @@ pub(crate) struct MemberOverview {
     /// The member has asked to stop, and has no permission yet.
     #[prost(bool, tag = "23")]
     pub(crate) waits_to_stop: bool,
+    /// As in its report.
+    #[prost(string, optional, tag = "24")]
+    pub(crate) uplink_error: Option<String>,
 }
 
 /// The leader tells the receiver that its state is wrong.

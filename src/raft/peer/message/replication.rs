@@ -216,6 +216,17 @@ pub(crate) struct Report {
     /// version that refuses deletes on a full disk.
     #[prost(uint64, optional, tag = "23")]
     pub(crate) log_room_bytes: Option<u64>,
+    /// The reason why it cannot connect to the leader.
+    #[prost(string, optional, tag = "24")]
+    pub(crate) uplink_error: Option<String>,
+}
+
+/// Asks a member to sync its log.
+#[derive(Clone, Copy, PartialEq, prost::Message)]
+pub(crate) struct SyncLog {
+    /// Whether it writes its vote again, because a log without new records needs no disk for a sync.
+    #[prost(bool, tag = "1")]
+    pub(crate) rewrites_vote: bool,
 }
 
 /// The hash of a member's state after an entry.
@@ -377,7 +388,7 @@ pub(crate) enum PeerRequest {
     LeaseRequest(LeaseRequest),
     /// Syncs the entries in the log.
     #[prost(message, tag = "27")]
-    SyncLog(()),
+    SyncLog(SyncLog),
     #[prost(message, tag = "28")]
     ClientsRequest(ClientsRequest),
 }
