@@ -1,4 +1,4 @@
-//! The users and tokens of the last release keep their rights through an upgrade of two shards, and gain none.
+//! The users and tokens of a release keep their rights through an upgrade of two shards, and gain none.
 
 use std::process::Command;
 
@@ -6,7 +6,7 @@ use kvorum::model::Level;
 use serde_json::Value;
 
 use super::shards::rig::{self, HIGH, LOW};
-use super::upgrade::released;
+use super::upgrade::{floor_release, released};
 use crate::harness::cluster::{Cluster, await_ready};
 use crate::harness::link::Link;
 use crate::harness::{Node, PROGRAM, eventually, program};
@@ -28,13 +28,24 @@ struct Installation {
 }
 
 /// Goal: the rights hold on every node at each step of an upgrade, a rollback, a second upgrade, the raise and a restart.
-/// The release limits `&*` to the key prefixes, and neither the raise nor a new password lifts that limit.
+/// Level 9 limits `&*` to the key prefixes, and neither the raise nor a new password lifts that limit.
 #[test]
 #[ignore = "needs the last release in KVORUM_RELEASED_BIN: `.ci/run full` runs it"]
 fn users_and_tokens_keep_their_rights() {
-    let mut all = Installation::start();
+    keep_rights(&released());
+}
+
+/// Goal: the same holds for the accounts of 0.6.
+#[test]
+#[ignore = "needs version 0.6 in KVORUM_FLOOR_BIN: `.ci/run full` runs it"]
+fn accounts_of_the_floor_release_keep_their_rights() {
+    keep_rights(&floor_release());
+}
+
+fn keep_rights(release: &str) {
+    let mut all = Installation::start(release);
     all.check();
-    for program in [PROGRAM, &released(), PROGRAM] {
+    for program in [PROGRAM, release, PROGRAM] {
         all.roll(program, Level::FLOOR);
     }
     for node in [0, 3] {
@@ -51,10 +62,12 @@ fn users_and_tokens_keep_their_rights() {
 }
 
 impl Installation {
-    /// Starts two even shards of the release, and creates the accounts there.
-    fn start() -> Installation {
+    /// Starts two even shards of this release at the floor, and creates the accounts there.
+    fn start(release: &str) -> Installation {
         let places = [rig::places(3), rig::places(1)];
-        let starting = PLACES.map(|(shard, n)| begin(&places[shard], n, &released()));
+        let floor = Level::FLOOR.to_string();
+        let starting =
+            PLACES.map(|(shard, n)| begin(&places[shard], n, release, &[("cluster.max_level", &floor)]));
         let nodes = Vec::from(starting.map(|node| node()));
         rig::add(&nodes[0], &places[1]);
         rig::rebalance(&nodes[0]);
@@ -78,7 +91,7 @@ impl Installation {
     fn roll(&mut self, program: &str, level: Level) {
         for (node, (shard, n)) in PLACES.into_iter().enumerate() {
             assert_eq!(self.nodes.remove(node).terminate().status, Some(0));
-            self.nodes.insert(node, begin(&self.places[shard], n, program)());
+            self.nodes.insert(node, begin(&self.places[shard], n, program, &[])());
             self.check();
             let status = try_admin(&self.nodes[node], &["cluster", "status", "--json"]).expect("a status");
             let status: Value = serde_json::from_str(&status).expect("JSON");
@@ -111,8 +124,13 @@ impl Installation {
 }
 
 /// Starts a node. The result waits until it is ready.
-fn begin(places: &Cluster, n: usize, program: &str) -> impl FnOnce() -> Node + use<> {
-    let starting = places.try_begin_as(Command::new(program), places.path(n), places.peers[n], &[]);
+fn begin(
+    places: &Cluster,
+    n: usize,
+    program: &str,
+    settings: &[(&str, &str)],
+) -> impl FnOnce() -> Node + use<> {
+    let starting = places.try_begin_as(Command::new(program), places.path(n), places.peers[n], settings);
     || {
         let node = starting.join().expect("no panic").expect("it starts");
         await_ready(&node);

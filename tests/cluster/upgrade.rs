@@ -16,6 +16,9 @@ use crate::harness::cluster::{
 use crate::harness::link::Link;
 use crate::harness::{Node, PATIENCE, PROGRAM, eventually};
 
+/// The levels at which the last release serves.
+const RELEASED_LEVELS: [u16; 2] = [10, 9];
+
 fn transfer(nodes: &[Node], next: usize) {
     eventually("it leads", || {
         nodes[next].client(&["cluster", "transfer", &id(&nodes[next]).to_string()]);
@@ -27,6 +30,11 @@ pub(super) fn released() -> String {
     std::env::var("KVORUM_RELEASED_BIN").expect("the path of the released program")
 }
 
+/// The release of [`Level::FLOOR`].
+pub(super) fn floor_release() -> String {
+    std::env::var("KVORUM_FLOOR_BIN").expect("the path of version 0.6")
+}
+
 /// Starts three nodes, each with its program and further settings.
 fn start_three(places: &Cluster, nodes: [(&str, &[(&str, &str)]); 3]) -> Vec<Node> {
     let begin =
@@ -34,139 +42,32 @@ fn start_three(places: &Cluster, nodes: [(&str, &[(&str, &str)]); 3]) -> Vec<Nod
     [0, 1, 2].map(begin).map(|node| node.join().expect("no panic").expect("it starts")).into()
 }
 
-/// Three nodes of the release that support no level above this one.
-fn start_held(places: &Cluster, level: u16) -> Vec<Node> {
-    let nodes = start_three(places, [(&released(), &[("cluster.max_level", &level.to_string())]); 3]);
+/// Three nodes of this release that support no level above this one.
+fn start_held(places: &Cluster, release: &str, level: u16) -> Vec<Node> {
+    let nodes = start_three(places, [(release, &[("cluster.max_level", &level.to_string())]); 3]);
     nodes.iter().for_each(await_ready);
     settled(&nodes[0], 3, 3);
     nodes
 }
 
-/// Three nodes of the release whose cluster has not raised this level.
-fn start_released(places: &Cluster, level: u16) -> Vec<Node> {
-    drop(start_held(places, level));
-    let nodes = start_three(places, [(&released(), &[]); 3]);
+/// Three nodes of this release whose cluster has not raised this level.
+fn start_released(places: &Cluster, release: &str, level: u16) -> Vec<Node> {
+    drop(start_held(places, release, level));
+    let nodes = start_three(places, [(release, &[]); 3]);
     nodes.iter().for_each(await_ready);
     settled(&nodes[0], 3, 3);
     assert_eq!(cluster(&nodes[0])["level"], level);
     nodes
 }
 
-/// Goal: at any level, a rolling upgrade and a rollback lose no write. The first node of this version asks a leader of the
-/// release for the raise.
+/// Goal: at either level, a rolling upgrade and a rollback lose no write.
 #[test]
 #[ignore = "needs the last release in KVORUM_RELEASED_BIN: `.ci/run full` runs it"]
 fn a_cluster_of_the_last_release_upgrades_and_rolls_back() {
-    for level in [4, 8, 9] {
+    for level in RELEASED_LEVELS {
         let places = hashing_places();
-        roll_under_load(&places, start_released(&places, level));
+        roll_under_load(&places, &released(), start_released(&places, &released(), level));
     }
-}
-
-/// Goal: a node of this version that wins an election below the floor raises the level, and the release follows it.
-#[test]
-#[ignore = "needs the last release in KVORUM_RELEASED_BIN: `.ci/run full` runs it"]
-fn a_new_leader_raises_the_level_of_the_last_release() {
-    const PATIENT: &[(&str, &str)] = &[("raft.election_min_ms", "4000"), ("raft.election_max_ms", "5000")];
-    for level in [4, 8] {
-        let places = hashing_places();
-        let nodes = start_held(&places, level);
-        // No other node has a longer log then.
-        transfer(&nodes, 0);
-        serves(&nodes, "old");
-        nodes.into_iter().rev().for_each(Node::kill);
-        let nodes = start_three(&places, [(PROGRAM, &[]), (&released(), PATIENT), (&released(), PATIENT)]);
-        nodes.iter().for_each(await_ready);
-        assert_eq!(leader_of(&nodes), 0);
-        assert_eq!(cluster(&nodes[0])["level"], Level::FLOOR.0);
-        assert_eq!(nodes[0].get("/v1/kv/old-2").status, 200);
-        roll_under_load(&places, nodes);
-    }
-}
-
-/// Goal: two members that do not support the floor keep their level and their clients. The new node is unready, names
-/// their leader, and can be rolled back.
-#[test]
-#[ignore = "needs the last release in KVORUM_RELEASED_BIN: `.ci/run full` runs it"]
-fn an_older_member_stops_the_upgrade_and_loses_nothing() {
-    let places = hashing_places();
-    let mut nodes = start_held(&places, 8);
-    let load = Load::paced(&[&nodes[1], &nodes[2]]);
-    assert_eq!(nodes.remove(0).terminate().status, Some(0));
-    let new = places.start(0);
-    // The second leader is elected while the new node runs.
-    for leader in [0, 1] {
-        transfer(&nodes, leader);
-        let member = format!("member {}", id(&nodes[leader]));
-        eventually("the probe names the leader", || {
-            let problem = new.get("/readyz").problem(503, "unavailable");
-            problem["detail"].to_string().contains(&member).then_some(())
-        });
-        load.goes_on(20);
-        serves(&nodes, "held");
-    }
-    assert_eq!(new.terminate().status, Some(0));
-    let starting = places.try_begin_as(Command::new(released()), places.path(0), places.peers[0], &[]);
-    nodes.insert(0, starting.join().expect("no panic").expect("a rollback works"));
-    settled(&nodes[0], 3, 3);
-    let results = load.stop();
-    for node in &nodes {
-        nothing_is_lost(node, &results);
-        assert_eq!(cluster(node)["level"], 8);
-    }
-    one_history(&nodes);
-}
-
-/// Goal: while a member is down, the new node names it, serves reads and applies no write. It needs no help afterwards.
-#[test]
-#[ignore = "needs the last release in KVORUM_RELEASED_BIN: `.ci/run full` runs it"]
-fn the_raise_waits_for_a_member_that_is_down() {
-    let places = hashing_places();
-    let mut nodes = start_released(&places, 4);
-    transfer(&nodes, 0);
-    serves(&nodes, "old");
-    let down = format!("member {} ", id(&nodes[2]));
-    nodes.drain(1..).for_each(Node::kill);
-    nodes.push(places.start(1));
-    eventually("the probe names the member", || {
-        nodes[1].get("/readyz").problem(503, "unavailable")["detail"]
-            .to_string()
-            .contains(&down)
-            .then_some(())
-    });
-    assert_eq!(nodes[1].get("/v1/kv/old-2").status, 200);
-    assert_eq!(nodes[1].put("/v1/kv/early", b"v").status, 503);
-    let starting = places.try_begin_as(Command::new(released()), places.path(2), places.peers[2], &[]);
-    nodes.push(starting.join().expect("no panic").expect("it starts"));
-    nodes.iter().for_each(await_ready);
-    assert_eq!(cluster(&nodes[1])["level"], Level::FLOOR.0);
-    assert_eq!(nodes[0].get("/v1/kv/early").status, 404);
-    serves(&nodes, "new");
-    one_history(&nodes);
-}
-
-/// Goal: a quorum of this version raises the level without an older member. That member rejects the leader, keeps its
-/// data, and follows once it is upgraded.
-#[test]
-#[ignore = "needs the last release in KVORUM_RELEASED_BIN: `.ci/run full` runs it"]
-fn a_quorum_raises_the_level_without_an_older_member() {
-    let places = hashing_places();
-    serves(&start_held(&places, 8), "old");
-    let mut nodes = Vec::from([0, 1].map(|n| places.begin(n)).map(|node| node.join().expect("it starts")));
-    nodes.iter().for_each(await_ready);
-    let held = [("cluster.max_level", "8")];
-    let older = places.try_begin_as(Command::new(released()), places.path(2), places.peers[2], &held);
-    let mut older = older.join().expect("no panic").expect("it starts");
-    older.wait_for("this node has no contact with a leader: writes and linearizable reads wait");
-    assert_eq!(older.get("/readyz").status, 503);
-    assert_eq!(cluster(&older)["level"], 8);
-    assert_eq!(older.get("/v1/kv/old-0?consistency=stale").status, 200);
-    older.kill();
-    nodes.push(places.start(2));
-    await_ready(&nodes[2]);
-    assert_eq!(nodes[2].get("/v1/kv/old-2").status, 200);
-    serves(&nodes, "new");
-    one_history(&nodes);
 }
 
 fn hashing_places() -> Cluster {
@@ -174,13 +75,15 @@ fn hashing_places() -> Cluster {
 }
 
 /// Upgrades each node, rolls each back, and upgrades each again. At each step every node leads once, and the restarted node
-/// catches up from a snapshot. The raise then ends the way back.
-fn roll_under_load(places: &Cluster, mut nodes: Vec<Node>) {
+/// catches up from a snapshot. The raise then ends the way back, unless the release supports the new level.
+fn roll_under_load(places: &Cluster, release: &str, mut nodes: Vec<Node>) {
+    let before = cluster(&nodes[2]);
+    let level = before["level"].as_u64().expect("a level").max(Level::FLOOR.0.into());
     let begin = |program: &str, n: usize| {
         places.try_begin_as(Command::new(program), places.path(n), places.peers[n], &[])
     };
     let load = Load::on(&[&nodes[1], &nodes[2]]);
-    for program in [PROGRAM, &released(), PROGRAM] {
+    for program in [PROGRAM, release, PROGRAM] {
         for n in 0..3 {
             let stopping = nodes.remove(n);
             load.turn_to(&[&nodes[0], &nodes[1]]);
@@ -191,7 +94,7 @@ fn roll_under_load(places: &Cluster, mut nodes: Vec<Node>) {
             }
             nodes.insert(n, begin(program, n).join().expect("no panic").expect("it starts"));
             await_ready(&nodes[n]);
-            assert_eq!(cluster(&nodes[n])["level"], Level::FLOOR.0);
+            assert_eq!(cluster(&nodes[n])["level"], level);
             for (next, node) in nodes.iter().enumerate() {
                 settled(node, 3, 3);
                 transfer(&nodes, next);
@@ -205,9 +108,13 @@ fn roll_under_load(places: &Cluster, mut nodes: Vec<Node>) {
     let results = load.stop();
     serves(&nodes, "raised");
     assert_eq!(nodes.remove(2).terminate().status, Some(0));
-    let rolled_back = begin(&released(), 2).join().expect("no panic");
-    assert_eq!(rolled_back.map_or_else(|ended| ended, Node::ended).status, Some(77));
-    nodes.push(places.start(2));
+    let rolled_back = begin(release, 2).join().expect("no panic");
+    if before["max_level"] == Level::LATEST.0 {
+        nodes.push(rolled_back.expect("it starts"));
+    } else {
+        assert_eq!(rolled_back.map_or_else(|ended| ended, Node::ended).status, Some(77));
+        nodes.push(places.start(2));
+    }
     await_ready(&nodes[2]);
     nodes.iter().for_each(|node| nothing_is_lost(node, &results));
     one_history(&nodes);
@@ -217,9 +124,12 @@ fn roll_under_load(places: &Cluster, mut nodes: Vec<Node>) {
 #[test]
 #[ignore = "needs the last release in KVORUM_RELEASED_BIN: `.ci/run full` runs it"]
 fn an_upgrade_and_a_rollback_apply_only_changed_settings() {
-    let released = released();
+    apply_changed_settings(&released());
+}
+
+fn apply_changed_settings(release: &str) {
     let places = Followers(Cluster::of(1, 1).with("cluster.max_level", &Level::FLOOR.to_string()));
-    let steps = [(PROGRAM, 7, 7), (&released, 7, 9), (PROGRAM, 7, 9), (&released, 8, 8), (PROGRAM, 6, 6)];
+    let steps = [(PROGRAM, 7, 7), (release, 7, 9), (PROGRAM, 7, 9), (release, 8, 8), (PROGRAM, 6, 6)];
     for (program, in_file, expected) in steps {
         places.write(0, "settings", &format!("max_keys = {in_file}"));
         let mut command = Command::new(program);
@@ -237,9 +147,12 @@ fn an_upgrade_and_a_rollback_apply_only_changed_settings() {
 #[test]
 #[ignore = "needs the last release in KVORUM_RELEASED_BIN: `.ci/run full` runs it"]
 fn clients_of_either_version_are_within_reach() {
-    let released = released();
+    reach_clients(&released());
+}
+
+fn reach_clients(release: &str) {
     let places = Cluster::of(2, 2).with("resp.listen", "127.0.0.1:0");
-    let old = places.try_begin_as(Command::new(released), places.path(0), places.peers[0], &[]);
+    let old = places.try_begin_as(Command::new(release), places.path(0), places.peers[0], &[]);
     let mut nodes =
         [places.try_begin(1, &[]), old].map(|node| node.join().expect("no panic").expect("it starts"));
     nodes.iter().for_each(await_ready);
@@ -258,13 +171,14 @@ fn clients_of_either_version_are_within_reach() {
 #[test]
 #[ignore = "needs the last release in KVORUM_RELEASED_BIN: `.ci/run full` runs it"]
 fn redis_commands_work_throughout_an_upgrade() {
-    // A cluster of the release may not have raised its level yet.
-    (1..=Level::FLOOR.0).for_each(upgrade_under_commands);
+    for level in RELEASED_LEVELS {
+        upgrade_under_commands(&released(), level);
+    }
 }
 
-fn upgrade_under_commands(level: u16) {
+fn upgrade_under_commands(release: &str, level: u16) {
     let places = Cluster::of(3, 3).with("cluster.state_hash_every", "1").with("resp.listen", "127.0.0.1:0");
-    let mut nodes = start_released(&places, level);
+    let mut nodes = start_released(&places, release, level);
     let mut edits = 0;
     for upgraded in 0..3 {
         assert_eq!(nodes.remove(upgraded).terminate().status, Some(0));
@@ -295,8 +209,13 @@ fn upgrade_under_commands(level: u16) {
 #[test]
 #[ignore = "needs the last release in KVORUM_RELEASED_BIN: `.ci/run full` runs it"]
 fn two_shards_of_the_last_release_upgrade_one_after_the_other() {
-    let released = released();
-    let mut shards = Shards::start(Level::FLOOR.0);
+    for level in RELEASED_LEVELS {
+        upgrade_two_shards(&released(), level);
+    }
+}
+
+fn upgrade_two_shards(release: &str, level: u16) {
+    let mut shards = Shards::start(release, level);
     rig::add(&shards.nodes[0][0], &shards.places[1]);
     rig::rebalance(&shards.nodes[0][0]);
     shards.serve();
@@ -309,7 +228,7 @@ fn two_shards_of_the_last_release_upgrade_one_after_the_other() {
     shards.serve();
 
     shards.roll(1, PROGRAM);
-    shards.roll(0, &released);
+    shards.roll(0, release);
     shards.roll(0, PROGRAM);
     // Each shard has its own level.
     raise_level(&shards.nodes[1][0]);
@@ -322,13 +241,17 @@ fn two_shards_of_the_last_release_upgrade_one_after_the_other() {
 }
 
 /// Goal: at any level, a move outlasts the upgrade of both its shards and the rollback of one, and loses no key.
-/// One that 0.6 gives up can be started again.
 #[test]
 #[ignore = "needs the last release in KVORUM_RELEASED_BIN: `.ci/run full` runs it"]
 fn a_move_outlasts_an_upgrade_and_a_rollback() {
+    move_through_an_upgrade(&released(), &[(10, 0), (9, 1)]);
+}
+
+/// Each case has a level, and the shard that is upgraded first.
+fn move_through_an_upgrade(release: &str, cases: &[(u16, usize)]) {
     const KEYS: usize = 4_000;
-    for (level, first) in [(4, 0), (8, 1), (9, 0)] {
-        let mut shards = Shards::start(level);
+    for &(level, first) in cases {
+        let mut shards = Shards::start(release, level);
         rig::fill(&mut Link::to_node(&mut shards.nodes[0][0]), KEYS, 1_000);
         rig::add(&shards.nodes[0][0], &shards.places[1]);
         rig::rebalance_slowly(&shards.nodes[0][0]);
@@ -343,7 +266,7 @@ fn a_move_outlasts_an_upgrade_and_a_rollback() {
         if is_given_up(&rig::shards(&shards.nodes[0][0])) {
             rig::rebalance_slowly(&shards.nodes[0][0]);
         }
-        shards.roll(first, &released());
+        shards.roll(first, release);
         let all = rig::at_rest(&shards.nodes[0][0]);
         assert!(all["failure"].is_null() && rig::column(&all, "keys")[1] > 1_000, "level {level}: {all}");
         shards.serve();
@@ -368,10 +291,10 @@ struct Shards {
 }
 
 impl Shards {
-    /// Starts them with the release, at this level.
-    fn start(level: u16) -> Shards {
+    /// Starts them with this release, at this level.
+    fn start(release: &str, level: u16) -> Shards {
         let places = [rig::places(3), rig::places(3)];
-        let nodes = places.each_ref().map(|places| start_released(places, level));
+        let nodes = places.each_ref().map(|places| start_released(places, release, level));
         Shards { nodes, places, edits: 0 }
     }
 
@@ -444,5 +367,7 @@ fn edit_strings(link: &mut Link, count: usize) {
     assert_eq!(replies[4], format!("[OK {text}]"));
 }
 
+#[path = "upgrade_floor.rs"]
+mod floor;
 #[path = "upgrade_secrets.rs"]
 mod secrets;
