@@ -24,7 +24,7 @@ use super::index::Group;
 use super::layout::HEAD;
 use super::replay::Replay;
 use super::scan::{End, Scan, Step};
-use super::values::{GroupState, Identity};
+use super::values::{GroupState, Identity, LogId};
 use super::window::Window;
 
 /// A surveyed log. The survey has changed nothing.
@@ -103,6 +103,11 @@ impl Survey {
     /// The state of a group.
     pub(crate) fn state(&self, group: u16) -> GroupState {
         self.groups.get(&group).map(|group| group.state).unwrap_or_default()
+    }
+
+    /// As [`Wal::log_id`](super::Wal::log_id).
+    pub(crate) fn log_id(&self, group: u16, index: u64) -> Option<LogId> {
+        self.groups.get(&group)?.log_id(index)
     }
 }
 

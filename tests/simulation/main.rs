@@ -34,6 +34,7 @@ mod disk;
 mod failover;
 mod history;
 mod host;
+mod install;
 mod leases;
 mod logins;
 mod logs;

@@ -4,8 +4,10 @@
 //! wal/, snapshots/  recovery         a backup          restore
 //! no quorum left    lost_quorum      an earlier state  past
 //! a stopped node    last_state       the last level    level
+//! half an install   install
 //! ```
 
+mod install;
 mod last_state;
 mod level;
 mod losses;

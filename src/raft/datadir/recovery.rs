@@ -5,6 +5,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use super::install::{replace_log, replaces_log};
 use crate::clock::SystemClock;
 use crate::directory::Directory;
 use crate::disk::{Disk, Lock};
@@ -126,6 +127,8 @@ pub(crate) fn recover_node(
     if let Some((meta, _)) = &recovery.current {
         directory.check_snapshot(meta, recovery.applied.membership.voter_ids(), &identity, &log)?;
     }
+    let replacing =
+        snapshot.filter(|last| replaces_log(*last, &recovery.applied.membership, &survey, &identity));
     // The first write to the directory follows.
     let open = |survey| Wal::open_surveyed(Arc::clone(&disk), &directory.wal(), identity, config, survey);
     let wal = match open(survey) {
@@ -145,6 +148,9 @@ pub(crate) fn recover_node(
         directory.end_standalone()?;
     }
     let log = GroupLog::new(&wal, GROUP);
+    if let Some(last) = replacing {
+        replace_log(&log, last, &identity);
+    }
     Ok(Recovered { directory, lock, wal, log, folder, recovery })
 }
 

@@ -8,6 +8,7 @@ use bytes::Bytes;
 use openraft::EntryPayload;
 use parking_lot::RwLock;
 
+use super::install::replaces_log;
 use crate::directory::Directory;
 use crate::model::codec::{self, Assembly, DecodeError, Stage};
 use crate::model::{Command, Database, LogEntry, Mutation, Reason, Round, Timestamp};
@@ -82,7 +83,7 @@ impl Replay {
     pub(super) fn of_directory(directory: &Directory, identity: &Identity) -> Result<Replay, OpenError> {
         let survey = Survey::of(directory.disk().as_ref(), &directory.wal(), identity)?;
         let snapshots = Folder::open(Arc::clone(directory.disk()), &directory.snapshots())?;
-        Replay::new(snapshots.load_newest(identity.cluster)?)?.with_log(directory, survey)
+        Replay::new(snapshots.load_newest(identity.cluster)?)?.with_log(directory, survey, identity)
     }
 
     /// The same, if all of it belongs to one history. It changes no file.
@@ -102,11 +103,18 @@ impl Replay {
                 &survey.state(GROUP.0),
             )?;
         }
-        replay.with_log(directory, survey)
+        replay.with_log(directory, survey, identity)
     }
 
-    fn with_log(mut self, directory: &Directory, survey: Survey) -> Result<Replay, OpenError> {
+    fn with_log(
+        mut self,
+        directory: &Directory,
+        survey: Survey,
+        identity: &Identity,
+    ) -> Result<Replay, OpenError> {
         self.last_segment = survey.last_segment(&directory.wal());
+        let is_replaced =
+            self.last.is_some_and(|last| replaces_log(last, &self.membership, &survey, identity));
         let log = Frozen::of_survey(directory.disk().as_ref(), &directory.wal(), survey)?;
         let state = log.state(GROUP.0);
         if let Some(purged) = state.purged.filter(|purged| purged.index >= self.next_index()) {
@@ -118,7 +126,7 @@ impl Replay {
             return Err(OpenError::Damaged { file: directory.snapshots(), offset: 0, what });
         }
         let end = state.last.map_or(0, |id| id.index + 1);
-        while self.next_index() < end {
+        while !is_replaced && self.next_index() < end {
             self.push(log.read(GROUP.0, self.next_index()..end, LOG_READ_BYTES)?, &directory.wal())?;
         }
         Ok(self)
@@ -254,8 +262,8 @@ impl Replay {
             None => store.open_entry(entry.at, &entry.touches, effects),
         }
         entry.transactions.iter().for_each(|transaction| store.transact(transaction, &[], effects));
-        let removals = effects.removals().zip(effects.circumstances_after(0));
-        *cleared = removals
+        *cleared = effects
+            .removals_after(0)
             .filter(|(removal, _)| removal.reason == Reason::Cleared)
             .map(|(_, circumstances)| circumstances.database)
             .collect();
