@@ -97,6 +97,7 @@ pub(super) fn watch(request: pb::WatchRequest) -> Result<Watch, Error> {
         until: position(&request.until)?,
         values: request.values,
         skips_ttl_only: request.skip_ttl_only,
+        limit: None,
     })
 }
 

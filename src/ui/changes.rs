@@ -50,6 +50,7 @@ impl Changes {
                 until: None,
                 values: false,
                 skips_ttl_only: false,
+                limit: Some(1),
             };
             let task = follow(gate, visit.principal, &watch);
             changes.parts.push(Part { id, watch, task });

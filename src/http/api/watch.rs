@@ -22,7 +22,7 @@ impl Watches {
     ///
     /// Streams the changes of a key, of a prefix or of all keys as server-sent events, in order and exactly
     /// once. The `id` of each event is a position, from which a watch resumes on any node. Keys that the
-    /// caller may not read are left out.
+    /// caller may not read are left out. A prefix that no grant of the caller touches gets 403.
     ///
     /// A change is an unnamed event. A `progress` event acknowledges the watch, and advances the position after
     /// 5 seconds without a change. An `error` event carries a problem document and ends the stream.
@@ -66,6 +66,7 @@ impl Watches {
             until: None,
             values: values.0,
             skips_ttl_only: skip_ttl_only.0,
+            limit: None,
         };
         let duration = duration_ms.0.map(|duration| Duration::from_millis(duration.millis()));
         let watcher = self.0.gate.watch(&caller, watch).await?;
@@ -79,6 +80,7 @@ impl Watches {
     /// every change in order and exactly once. After an error, repeat the request.
     ///
     /// A page may be short although more changes follow. If it ends inside a transaction, its last change has `more`.
+    /// Keys that the caller may not read are left out. A prefix that no grant of the caller touches gets 403.
     ///
     /// ```sh
     /// curl -s 'http://127.0.0.1:8080/v1/changes?prefix=user:&values=true'
@@ -116,9 +118,10 @@ impl Watches {
             until: until.0.0,
             values: values.0,
             skips_ttl_only: skip_ttl_only.0,
+            limit: Some(limit.0.0),
         };
         let watcher = self.0.gate.watch(&caller, watch).await?;
-        Ok(ChangesPage(coding, watcher.page(limit.0.0, wait_ms.0.0).await?))
+        Ok(ChangesPage(coding, watcher.page(wait_ms.0.0).await?))
     }
 }
 

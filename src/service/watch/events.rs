@@ -4,10 +4,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
-use crate::model::{
-    Access, Bookmark, Cause, ClockOffset, Database, Key, Kind, Principal, Role, Timestamp, Version,
-};
-use crate::raft::{Compacted, FeedReader, Node};
+use crate::model::{Access, Bookmark, Cause, Database, Key, Kind, Principal, Timestamp, Version};
+use crate::raft::{Compacted, FeedReader, Node, Permit};
 use crate::service::error::Error;
 
 /// An update ends with the transaction in which it reaches this size.
@@ -15,6 +13,9 @@ const UPDATE_BYTES: usize = 128 << 10;
 
 /// An update ends at this size even within a transaction. Only changed deadlines and removals can add up to it.
 const MAX_UPDATE_BYTES: usize = 32 << 20;
+
+/// A page ends with the event in which it reaches this size.
+pub(super) const PAGE_BYTES: usize = 1 << 20;
 
 /// The approximate encoded size of an event without its key and value.
 const EVENT_BYTES: usize = 128;
@@ -43,6 +44,8 @@ pub(crate) struct Watch {
     pub(crate) values: bool,
     /// Whether it leaves out the puts that change only a deadline.
     pub(crate) skips_ttl_only: bool,
+    /// The most events of a page. `None` for a stream, whose updates have whole transactions.
+    pub(crate) limit: Option<usize>,
 }
 
 /// A change of a key.
@@ -86,6 +89,36 @@ pub(crate) struct Changes {
     pub(crate) waited: Duration,
 }
 
+/// The free space of a page. The events that its user may not read take none.
+struct Quota {
+    events: usize,
+    bytes: usize,
+    permit: Permit,
+}
+
+impl Quota {
+    fn new(limit: Option<usize>, node: &Node, principal: &Principal) -> Quota {
+        let Some(events) = limit else {
+            return Quota { events: usize::MAX, bytes: usize::MAX, permit: Permit::All };
+        };
+        let permit = node.known_accounts(|accounts, now| accounts.rights(principal, now).permit());
+        Quota { events: events.max(1), bytes: PAGE_BYTES, permit }
+    }
+
+    fn counts(&self, cause: Cause, key: &[u8]) -> bool {
+        cause == Cause::Clear || self.permit.rights().on_key(Access::Read, key).is_ok()
+    }
+
+    fn spend(&mut self, event: &Event) {
+        self.events -= 1;
+        self.bytes = self.bytes.saturating_sub(event.bytes());
+    }
+
+    fn is_spent(&self) -> bool {
+        self.events == 0 || self.bytes == 0
+    }
+}
+
 impl Event {
     /// The approximate encoded size.
     pub(super) fn bytes(&self) -> usize {
@@ -94,11 +127,20 @@ impl Event {
 }
 
 impl Watch {
-    /// Takes the next matching events from the feed. A swap of the database has no events for its new keys.
-    pub(crate) fn read(&self, reader: &mut FeedReader, offset: ClockOffset) -> Result<Vec<Event>, Compacted> {
+    /// Takes the next matching events from the feed, for at most one page. [`Watch::authorize`] must filter them. A swap of
+    /// the database has no events for its new keys.
+    pub(crate) fn read(
+        &self,
+        reader: &mut FeedReader,
+        node: &Node,
+        principal: &Principal,
+    ) -> Result<Vec<Event>, Compacted> {
+        let offset = node.clock_offset();
+        let mut quota = Quota::new(self.limit, node, principal);
         let (mut selected, mut bytes, mut seen) = (Vec::<Event>::new(), 0, 0);
         while bytes < UPDATE_BYTES
             && seen < YIELD_EVENTS
+            && !quota.is_spent()
             && let Some(events) = reader.peek()?
         {
             let start = reader.position();
@@ -111,9 +153,14 @@ impl Watch {
                 let is_selected = header.cause == Cause::Clear || self.keys.contains(events.key(header));
                 let is_skipped = self.skips_ttl_only && header.is_ttl_only;
                 if is_selected && !is_skipped && header.database == self.database {
-                    if bytes >= MAX_UPDATE_BYTES {
+                    // A full page ends only before its next event, so that `more` of its last one is right.
+                    let is_counted = quota.counts(header.cause, events.key(header));
+                    if bytes >= MAX_UPDATE_BYTES || is_counted && quota.is_spent() {
                         count = ordinal;
                         break;
+                    }
+                    if self.values && header.lacks_value() {
+                        return Err(Compacted);
                     }
                     let event = Event {
                         position: start.after(ordinal + 1, events.total()).into(),
@@ -127,12 +174,15 @@ impl Watch {
                         is_ttl_only: header.is_ttl_only,
                         more: true,
                     };
+                    if is_counted {
+                        quota.spend(&event);
+                    }
                     bytes += event.bytes();
                     selected.push(event);
                 }
                 if header.ends_transaction {
                     selected.last_mut().into_iter().for_each(|last| last.more = false);
-                    if bytes >= UPDATE_BYTES {
+                    if bytes >= UPDATE_BYTES || quota.is_spent() {
                         count = ordinal + 1;
                         break;
                     }
@@ -156,7 +206,7 @@ impl Watch {
         node.known_accounts(|accounts, now| {
             let rights = accounts.rights(principal, now);
             match &self.keys {
-                WatchKeys::Prefix(_) => rights.as_role(Role::Reader)?,
+                WatchKeys::Prefix(prefix) => rights.on_listing(prefix)?,
                 WatchKeys::Key(key) => rights.on_key(Access::Read, key.as_bytes())?,
             }
             if rights.on_all_keys(Access::Read).is_ok() {

@@ -59,6 +59,7 @@ impl Polls {
             is_prefix: matches!(watch.keys, WatchKeys::Prefix(_)),
             values: watch.values,
             skips_ttl_only: watch.skips_ttl_only,
+            limit: watch.limit.map(|limit| limit as u64),
             ..WatchRequest::default()
         };
         let (layout, positions) = loop {
@@ -219,6 +220,7 @@ impl Watches {
             until: None,
             values: request.values,
             skips_ttl_only: request.skips_ttl_only,
+            limit: request.limit.map(|limit| limit as usize),
         };
         let wait = if request.is_immediate { Duration::ZERO } else { POLL_TIME };
         let until = deadline.min(Instant::now() + wait);
@@ -229,7 +231,7 @@ impl Watches {
         reader.peek()?;
         let events = loop {
             let mut events =
-                if request.waits { watch.read(&mut reader, self.node.clock_offset())? } else { Vec::new() };
+                if request.waits { watch.read(&mut reader, &self.node, &principal)? } else { Vec::new() };
             watch.authorize(&self.node, &principal, &mut events)?;
             let is_behind = reader.position().index < end.index;
             if !request.waits || !events.is_empty() || !is_behind && Instant::now() >= until {

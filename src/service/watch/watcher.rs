@@ -10,7 +10,7 @@
 //! * A watcher gets every event after its position exactly once and in order, or [`Error::Compacted`].
 //! * The events of one transaction come in one update, up to a limit on its size.
 //! * With shards, only the events of one shard have an order, and every move ends a watch with [`Error::Compacted`].
-//! * Events are filtered by the grants at the time of delivery.
+//! * Events are filtered by the grants at the time of delivery. A watch ends if no grant touches its keys.
 //! * A watch ends when its login is revoked, when the node stops, and when no barrier completes for
 //!   `auth.max_stale_ms`. A silent watch therefore means that nothing has changed.
 //!
@@ -24,7 +24,7 @@ use futures_util::{Stream, stream};
 use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
 
-use super::events::{Changes, Event, Update, Watch, WatchKeys};
+use super::events::{Changes, Event, PAGE_BYTES, Update, Watch, WatchKeys};
 use super::positions::Watches;
 use super::shards::Polls;
 use crate::boxed::boxed;
@@ -37,9 +37,6 @@ use crate::service::watchers::Registration;
 
 /// A watcher without events gets a progress mark after this time.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(5);
-
-/// A page ends with the event in which it reaches this size.
-const PAGE_BYTES: usize = 1 << 20;
 
 /// The longest wait of a page while the node drains. Without any, clients would poll in a loop.
 const DRAINING_WAIT: Duration = Duration::from_millis(250);
@@ -93,6 +90,9 @@ impl Watcher {
             WatchKeys::Key(key) => Query::Describe(key.clone()),
         };
         watches.router.peek(context, &query, Consistency::Linearizable, false).await?;
+        if let WatchKeys::Prefix(prefix) = &request.keys {
+            watches.access.may_list(&caller.principal, prefix, Consistency::Linearizable).await?;
+        }
         let source = if watches.node.is_sharded() {
             Source::Shards(Box::new(boxed(Polls::start(&watches, context, &request)).await?))
         } else {
@@ -173,9 +173,10 @@ impl Watcher {
         })
     }
 
-    /// Up to `limit` events. It waits at most `wait` for the first one, but is empty only if no event was acknowledged
-    /// before the watch started.
-    pub(crate) async fn page(mut self, limit: usize, wait: Duration) -> Result<Changes, Error> {
+    /// Up to [`Watch::limit`] events. It waits at most `wait` for the first one, but is empty only if no event was
+    /// acknowledged before the watch started.
+    pub(crate) async fn page(mut self, wait: Duration) -> Result<Changes, Error> {
+        let limit = self.request.limit.unwrap_or(usize::MAX);
         let started = Instant::now();
         let mut page = Changes { events: Vec::new(), position: self.position(), waited: Duration::ZERO };
         let mut bytes = 0;
@@ -243,7 +244,7 @@ impl Watcher {
             {
                 return Err(Error::Compacted);
             }
-            Source::Feed(reader) => self.request.read(reader, node.clock_offset())?,
+            Source::Feed(reader) => self.request.read(reader, node, &self.principal)?,
         };
         if let Some(until) = &self.request.until {
             events.retain(|event| until.has_reached(event.position.first));

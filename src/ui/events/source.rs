@@ -82,6 +82,7 @@ impl Source {
                     until: None,
                     values: false,
                     skips_ttl_only: false,
+                    limit: None,
                 };
                 Ok(Source::Keys(Box::new(gate.watch(&principal.into(), watch).await?)))
             }

@@ -49,6 +49,42 @@ fn pages_have_every_change_once() {
     }
 }
 
+/// Goal: a page reads no more of the feed than it holds. A read that went on would meet the swap, and fail.
+#[test]
+fn a_page_reads_only_its_own_changes() {
+    for node in layouts(&[]) {
+        let start = position(&node);
+        set_all(&node, &["k:a", "k:b", "k:c", "other"]);
+        run(&node, 0, json!(["SWAPDB", 0, 1]));
+        let mut after = start;
+        for (key, has_more) in [("k:a", true), ("k:b", true), ("k:c", false)] {
+            let (items, next) = changes(&node, &format!("after={after}&prefix=k:&limit=1"));
+            assert!(items.iter().map(|item| &item["key"]).eq([key]), "{items:?}");
+            assert_eq!(items[0]["more"] == true, has_more);
+            after = next;
+        }
+        node.get(&format!("/v1/changes?after={after}&prefix=k:")).problem(410, "compacted");
+    }
+}
+
+/// Goal: a page that takes two reads of the feed leaves the rest of the second one to the next page.
+#[test]
+fn a_page_of_two_reads_skips_no_change() {
+    for node in layouts(&[]) {
+        let mut after = position(&node);
+        put(&node, "a", &[b'x'; 200 << 10]);
+        set_all(&node, &["b", "c", "d"]);
+        let mut keys = String::new();
+        while keys.len() < 4 {
+            let (items, next) = changes(&node, &format!("after={after}&limit=2&wait_ms=0&values=true"));
+            assert!(matches!(items.len(), 1 | 2), "{} changes after {keys}", items.len());
+            keys.extend(items.iter().filter_map(|item| item["key"].as_str()));
+            after = next;
+        }
+        assert_eq!(keys, "abcd");
+    }
+}
+
 /// Goal: a page without a wait finds a change behind many others, so an empty page means that nothing has changed.
 #[test]
 fn a_page_reaches_the_present() {

@@ -340,6 +340,9 @@ pub(crate) struct WatchRequest {
     pub(crate) is_immediate: bool,
     #[prost(bool, tag = "8")]
     pub(crate) skips_ttl_only: bool,
+    /// The most events of the page that the sender fills. A reply may have more.
+    #[prost(uint64, optional, tag = "9")]
+    pub(crate) limit: Option<u64>,
 }
 
 #[derive(Clone, PartialEq, Message)]
