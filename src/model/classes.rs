@@ -149,11 +149,30 @@ impl EvictionRules {
         self.scope(database, prefix).filter(|_| !is_divided)
     }
 
-    /// The prefix of the rule that protects all keys with `prefix`, or `prefix` itself if further rules divide that rule.
-    pub(crate) fn protected_prefix(&self, database: Database, prefix: &Bytes) -> Option<Bytes> {
-        self.scoped.find(database, prefix).filter(|class| *class != Class::Normal)?;
-        let widest = &self.sole_scope(database, prefix)?.prefix;
-        Some(if self.sole_scope(database, widest).is_some() { widest } else { prefix }.clone())
+    /// Whether a rule for a database or a prefix protects a key.
+    pub(crate) fn protects(&self, database: Database, key: &[u8]) -> bool {
+        self.scoped.find(database, key).is_some_and(|class| class != Class::Normal)
+    }
+
+    /// The prefix of the rule that applies to `prefix`, if all keys with `prefix` are protected.
+    pub(crate) fn protected_prefix(&self, database: Database, prefix: &[u8]) -> Option<Bytes> {
+        let is_protected = self.applying(database, prefix).all(|rule| rule.mode != Class::Normal);
+        self.scope(database, prefix).filter(|_| is_protected).map(|scope| scope.prefix.clone())
+    }
+
+    /// The scopes of the rules that protect some key with `prefix`.
+    pub(crate) fn protecting(&self, database: Database, prefix: &[u8]) -> impl Iterator<Item = &KeyScope> {
+        self.applying(database, prefix).filter(|rule| rule.mode != Class::Normal).map(|rule| &rule.scope)
+    }
+
+    /// The rules that apply to some key with `prefix`. A rule for the database hides one with the same prefix for all.
+    fn applying(&self, database: Database, prefix: &[u8]) -> impl Iterator<Item = &ScopedRule<Class>> {
+        let narrower = self.scoped.in_database(database).filter(move |ScopedRule { scope, .. }| {
+            scope.prefix.len() > prefix.len()
+                && scope.prefix.starts_with(prefix)
+                && self.scope(database, &scope.prefix) == Some(scope)
+        });
+        self.scoped.rule(database, prefix).into_iter().chain(narrower)
     }
 
     /// All rules, in the order in which they apply.
@@ -184,9 +203,14 @@ impl EvictionRules {
 
     /// Whether any key has the same class in both databases.
     pub(crate) fn agree_on(&self, first: Database, second: Database) -> bool {
-        let classes =
-            |database, key| [Kind::String, Kind::List].map(|kind| self.class(database, key, kind, false));
-        self.prefixes().all(|prefix| classes(first, prefix) == classes(second, prefix))
+        let classes = |database, key: &[u8]| {
+            [Kind::String, Kind::List].map(|kind| self.class(database, key, kind, false))
+        };
+        // Where a key has two rules, the more specific one names its database, and its prefix has the same two rules.
+        let scopes = self.scoped.list().iter().map(|rule| &rule.scope);
+        scopes
+            .filter(|scope| scope.database == Some(first) || scope.database == Some(second))
+            .all(|scope| classes(first, &scope.prefix) == classes(second, &scope.prefix))
     }
 
     /// Each key has the same rule as one of these.

@@ -8,7 +8,8 @@ use super::accounts::Rights;
 use super::state::Store;
 use crate::model::limits::{MAX_SCAN_BYTES, MAX_SCAN_ITEMS, MAX_SCAN_SLOTS};
 use crate::model::{
-    Access, Database, Denial, Item, Key, Kind, Listing, Principal, Query, Role, Timestamp, Version, glob,
+    Access, Database, Denial, EvictionRules, Item, Key, Kind, Listing, Principal, Query, Role, Timestamp,
+    Version, glob,
 };
 use crate::store::keyspace::Record;
 
@@ -84,11 +85,12 @@ impl Sight<'_> {
         Some((item(key, &record, with_value), record.kind()))
     }
 
-    /// The shortest start of `prefix` whose keys all fall to one eviction rule that protects them. `None` without such
-    /// a rule, or if some keys with `prefix` are hidden.
-    pub(crate) fn protected_prefix(&self, prefix: &Bytes) -> Option<Bytes> {
+    /// The prefix of the eviction rule that applies to `prefix`, and all rules. `None` if some keys with `prefix` are
+    /// unprotected or hidden.
+    pub(crate) fn protected_prefix(&self, prefix: &[u8]) -> Option<(Bytes, EvictionRules)> {
         self.rights.on_prefix(Access::Read, prefix).ok()?;
-        self.store.registry().eviction_rules().protected_prefix(self.database, prefix)
+        let rules = self.store.registry().eviction_rules();
+        Some((rules.protected_prefix(self.database, prefix)?, rules.clone()))
     }
 
     /// A cursor is the next slot. An entry keeps its slot for life, so one that is present during the whole

@@ -10,7 +10,7 @@ use bytes::Bytes;
 use tokio::sync::{Mutex, Semaphore, SemaphorePermit};
 use tokio::time::Instant;
 
-use crate::model::{Database, Position};
+use crate::model::{Database, EvictionRules, Position};
 
 /// Further scans wait, so that ordered listings cannot take all threads.
 const SCANS_AT_ONCE: usize = 2;
@@ -38,6 +38,8 @@ pub(super) struct Indexes {
 pub(super) struct Index {
     pub(super) database: Database,
     pub(super) prefix: Bytes,
+    /// The index has the keys with the prefix that these rules protect.
+    pub(super) rules: EvictionRules,
     pub(super) keys: Keys,
     /// The state that the keys show. `None` while they are incomplete.
     pub(super) reached: Option<(Position, Ownership)>,
@@ -87,6 +89,7 @@ impl Indexes {
             Arc::new(Mutex::new(Index {
                 database,
                 prefix,
+                rules: EvictionRules::default(),
                 keys,
                 reached: None,
                 is_too_large: false,
@@ -98,6 +101,15 @@ impl Indexes {
 }
 
 impl Index {
+    /// Begins anew if the rules have changed. They may protect further keys, or so few that the index fits now.
+    pub(super) fn follow(&mut self, rules: EvictionRules) {
+        if self.rules != rules {
+            self.rules = rules;
+            self.reached = None;
+            self.is_too_large = false;
+        }
+    }
+
     /// Gives this index up unless all of them fit.
     pub(super) fn fits(&mut self, max_bytes: u64) -> bool {
         if self.keys.all_bytes.load(Relaxed) > max_bytes {

@@ -208,6 +208,31 @@ fn an_index_follows_what_has_no_events() {
     assert_eq!(folders(), ["cfg/e/"]);
 }
 
+/// Goal: listings and deletions have all keys of their prefix while rules within it come and go.
+#[test]
+fn an_index_follows_nested_rules() {
+    for node in layouts(&[]) {
+        let rule = |class, prefix| {
+            send(&node, "PUT", "/v1/eviction/rules", &json!({ "class": class, "prefix": prefix }));
+        };
+        let keys = |prefix| names(&[&node], &format!("prefix={prefix}&order=key&limit=2")).0;
+        rule("never", "app/");
+        rule("normal", "app/a/tmp/");
+        set_all(&node, &["app/a/tmp/1", "app/a/x", "app/b/locks/1", "app/b/x"]);
+        assert_eq!(keys("app/b/"), ["app/b/locks/1", "app/b/x"]);
+        assert_eq!(keys("app/a/"), ["app/a/tmp/1", "app/a/x"]);
+        rule("none", "app/a/tmp/");
+        assert_eq!(keys("app/a/"), ["app/a/tmp/1", "app/a/x"]);
+        rule("last", "app/b/locks/");
+        assert_eq!(keys("app/b/").len(), 2);
+        set_all(&node, &["app/b/locks/2", "app/b/y"]);
+        assert_eq!(keys("app/b/"), ["app/b/locks/1", "app/b/locks/2", "app/b/x", "app/b/y"]);
+        let output = node.client(&["del", "--prefix", "app/b/", "--yes"]);
+        assert_eq!(String::from_utf8_lossy(&output.stdout), "4 deleted\n");
+        assert_eq!(keys("app/"), ["app/a/tmp/1", "app/a/x"]);
+    }
+}
+
 /// Goal: a page ends at about 1 MiB, and a deletion takes all keys of a protected prefix and no other.
 #[test]
 fn large_prefixes_are_listed_and_deleted_whole() {

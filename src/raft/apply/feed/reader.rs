@@ -6,7 +6,7 @@ use bytes::Bytes;
 use tokio::sync::oneshot::{self, Receiver};
 
 use super::ring::{Compacted, Feed};
-use crate::model::{Database, Position};
+use crate::model::{Database, EvictionRules, Position};
 use crate::store::Events;
 
 /// Reads the feed in order. It may skip the events of other databases, and of keys without its prefix.
@@ -53,6 +53,21 @@ impl FeedReader {
         self.parked = Some((ring.parked.insert(self.prefix.clone(), sender), wakeup));
         self.position = Position::before(cluster, ring.end);
         Ok(None)
+    }
+
+    /// Moves the position to the end, and returns the entries up to there with all events of the keys that `rules` protect.
+    /// An entry may come in several parts. Returns `None` and stays if the lanes lack some of these events.
+    pub(crate) fn take_protected(&mut self, rules: &EvictionRules) -> Option<Vec<Arc<Events>>> {
+        let mut ring = self.feed.0.lock();
+        let mut entries =
+            ring.lanes.protected_since(rules, self.database, &self.prefix, self.position.index)?;
+        if let Some((ticket, _)) = self.parked.take() {
+            ring.parked.remove(&self.prefix, ticket);
+        }
+        self.position = Position::before(self.position.cluster, ring.end);
+        drop(ring);
+        entries.sort_by_key(|(index, _)| *index);
+        Some(entries.into_iter().map(|(_, events)| events).collect())
     }
 
     /// Moves the position past the first `count` events of the entry whose `events` [`FeedReader::peek`] returned.

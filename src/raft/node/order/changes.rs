@@ -1,12 +1,15 @@
 //! [`Changes`]: tells which keys with a prefix there are, from a scan and from the feed.
 
+use std::collections::VecDeque;
+use std::sync::Arc;
+
 use bytes::Bytes;
 
-use crate::model::{Cause, Database, Denial, Position, Principal, Timestamp};
+use crate::model::{Cause, Database, Denial, EvictionRules, Position, Principal, Timestamp};
 use crate::raft::apply::FeedReader;
 use crate::raft::node::handle::Node;
 use crate::raft::node::indexes::Ownership;
-use crate::store::Sight;
+use crate::store::{Events, Sight};
 
 /// Why an attempt has no page.
 pub(super) enum Stop {
@@ -18,32 +21,49 @@ pub(super) enum Stop {
     Unavailable,
 }
 
-/// Its visitors get keys, and whether each is present. Once the feed is drained, the last visit of each key is right.
+/// The keys that [`Changes`] follows.
+pub(super) struct Selection {
+    pub(super) database: Database,
+    pub(super) prefix: Bytes,
+    /// With rules, only the keys that they protect.
+    pub(super) rules: Option<EvictionRules>,
+}
+
+/// Calls `visit(key, exists)` for each scanned or changed key. Once the feed is drained, the last call for a key is right.
 pub(super) struct Changes<'a> {
     node: &'a Node,
-    database: Database,
-    prefix: Bytes,
+    keys: Selection,
     reader: FeedReader,
+    /// The entries that the reader has passed, and that are not visited yet.
+    backlog: VecDeque<Arc<Events>>,
+    /// All events before this position are visited. A second visit of later ones does no harm.
+    position: Position,
     pub(super) ownership: Ownership,
 }
 
+impl Selection {
+    fn contains(&self, key: &[u8]) -> bool {
+        key.starts_with(&self.prefix)
+            && self.rules.as_ref().is_none_or(|rules| rules.protects(self.database, key))
+    }
+}
+
 impl Changes<'_> {
-    pub(super) fn from_now(node: &Node, database: Database, prefix: Bytes) -> Changes<'_> {
-        Changes::resume(node, database, prefix, (node.feed().end(), ownership(node)))
+    pub(super) fn from_now(node: &Node, keys: Selection) -> Changes<'_> {
+        Changes::resume(node, keys, (node.feed().end(), ownership(node)))
     }
 
     pub(super) fn resume(
         node: &Node,
-        database: Database,
-        prefix: Bytes,
+        keys: Selection,
         (position, ownership): (Position, Ownership),
     ) -> Changes<'_> {
-        let reader = node.feed().reader(database, prefix.clone(), position);
-        Changes { node, database, prefix, reader, ownership }
+        let reader = node.feed().reader(keys.database, keys.prefix.clone(), position);
+        Changes { node, keys, reader, backlog: VecDeque::new(), position, ownership }
     }
 
     pub(super) fn position(&self) -> Position {
-        self.reader.position()
+        self.position
     }
 
     /// Drains the feed, and scans the next slots in one hold of the store. Returns the next cursor.
@@ -54,8 +74,12 @@ impl Changes<'_> {
         visit: &mut impl FnMut(&[u8], bool),
     ) -> Result<Option<u64>, Stop> {
         self.drain(principal, visit)?;
-        look(self.node, principal, self.database, |sight| {
-            sight.visit_keys(cursor, &self.prefix, |key| visit(key, true))
+        look(self.node, principal, self.keys.database, |sight| {
+            sight.visit_keys(cursor, &self.keys.prefix, |key| {
+                if self.keys.contains(key) {
+                    visit(key, true);
+                }
+            })
         })
     }
 
@@ -66,7 +90,7 @@ impl Changes<'_> {
         visit: &mut impl FnMut(&[u8], bool),
     ) -> Result<(), Stop> {
         let end = self.node.feed().end().index;
-        while self.reader.position().index < end && self.step(principal, visit)? {}
+        while self.position.index < end && self.step(principal, visit)? {}
         if self.ownership == ownership(self.node) { Ok(()) } else { Err(Stop::Again) }
     }
 
@@ -76,20 +100,48 @@ impl Changes<'_> {
         principal: &Principal,
         visit: &mut impl FnMut(&[u8], bool),
     ) -> Result<bool, Stop> {
-        let Some(events) = self.reader.peek().map_err(|_| Stop::Again)? else { return Ok(false) };
-        let headers = || events.headers().iter().filter(|header| header.database == self.database);
+        if self.backlog.is_empty() {
+            self.fetch()?;
+        }
+        let events = self.backlog.pop_front();
+        if let Some(events) = &events {
+            self.visit_entry(events, principal, visit)?;
+        }
+        if self.backlog.is_empty() {
+            self.position = self.reader.position();
+        }
+        Ok(events.is_some())
+    }
+
+    /// Fills the backlog. It prefers the lanes, because the ring also has the writes of a cache.
+    fn fetch(&mut self) -> Result<(), Stop> {
+        if let Some(entries) = self.keys.rules.as_ref().and_then(|rules| self.reader.take_protected(rules)) {
+            self.backlog = entries.into();
+        } else if let Some(events) = self.reader.peek().map_err(|_| Stop::Again)? {
+            self.reader.advance(&events, usize::MAX);
+            self.backlog.push_back(events);
+        }
+        Ok(())
+    }
+
+    fn visit_entry(
+        &self,
+        events: &Events,
+        principal: &Principal,
+        visit: &mut impl FnMut(&[u8], bool),
+    ) -> Result<(), Stop> {
+        let headers = || events.headers().iter().filter(|header| header.database == self.keys.database);
         if headers().any(|header| header.cause == Cause::Clear) {
             return Err(Stop::Again);
         }
         let keys = headers().map(|header| (events.key(header), header.cause == Cause::Put));
-        let mut keys = keys.filter(|(key, _)| key.starts_with(&self.prefix)).peekable();
-        if keys.peek().is_some() {
-            look(self.node, principal, self.database, |sight| {
-                keys.filter(|(key, _)| sight.sees(key)).for_each(|(key, is_present)| visit(key, is_present));
-            })?;
+        let mut keys = keys.filter(|(key, _)| self.keys.contains(key)).peekable();
+        if keys.peek().is_none() {
+            return Ok(());
         }
-        self.reader.advance(&events, usize::MAX);
-        Ok(true)
+        look(self.node, principal, self.keys.database, |sight| {
+            keys.filter(|(key, _)| sight.sees(key)).for_each(|(key, is_present)| visit(key, is_present));
+        })
     }
 }
 

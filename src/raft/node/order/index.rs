@@ -1,12 +1,15 @@
-//! Builds the index of a protected prefix from a scan, at its first listing. Later ones bring it up to date from the
-//! prefix's lane in the feed, so writes pay nothing for it.
+//! A listing of protected keys uses the index of the eviction rule that applies to its prefix. That index has all protected
+//! keys with the rule's prefix, also those of narrower rules.
+//!
+//! The first listing builds it from a scan. Later ones bring it up to date from the lanes of those rules in the feed, so
+//! writes pay nothing for it.
 
 use std::ops::Bound;
 
 use tokio::sync::OwnedMutexGuard;
 use tokio::time::Instant;
 
-use super::changes::{Changes, Stop, look};
+use super::changes::{Changes, Selection, Stop, look};
 use crate::model::{OrderedScan, Position, Principal, Window};
 use crate::raft::node::handle::Node;
 use crate::raft::node::indexes::Index;
@@ -22,11 +25,11 @@ impl Node {
         principal: &Principal,
         scan: &OrderedScan,
     ) -> Result<Option<HeldIndex>, Stop> {
-        let prefix = look(self, principal, scan.database, |sight| sight.protected_prefix(&scan.prefix))?;
-        let Some(slot) = prefix.and_then(|prefix| self.group.indexes.slot(scan.database, prefix)) else {
-            return Ok(None);
-        };
+        let protected = look(self, principal, scan.database, |sight| sight.protected_prefix(&scan.prefix))?;
+        let Some((prefix, rules)) = protected else { return Ok(None) };
+        let Some(slot) = self.group.indexes.slot(scan.database, prefix) else { return Ok(None) };
         let mut index = slot.lock_owned().await;
+        index.follow(rules);
         let max_bytes = self.group.sizer.sizing().index_bytes();
         if !index.is_too_large {
             index.used_at = Instant::now();
@@ -43,7 +46,7 @@ impl Index {
     async fn build(&mut self, node: &Node, max_bytes: u64) -> Result<(), Stop> {
         let _turn = node.group.indexes.turn().await;
         self.clear();
-        let mut changes = Changes::from_now(node, self.database, self.prefix.clone());
+        let mut changes = Changes::from_now(node, self.selection());
         let mut cursor = Some(0);
         while let Some(from) = cursor {
             cursor = changes.scan(&Principal::Node, from, &mut self.keys.visitor())?;
@@ -75,7 +78,11 @@ impl Index {
     }
 
     fn changes<'a>(&self, node: &'a Node) -> Result<Changes<'a>, Stop> {
-        Ok(Changes::resume(node, self.database, self.prefix.clone(), self.reached.ok_or(Stop::Again)?))
+        Ok(Changes::resume(node, self.selection(), self.reached.ok_or(Stop::Again)?))
+    }
+
+    fn selection(&self) -> Selection {
+        Selection { database: self.database, prefix: self.prefix.clone(), rules: Some(self.rules.clone()) }
     }
 }
 

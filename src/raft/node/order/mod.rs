@@ -11,3 +11,5 @@
 mod changes;
 mod index;
 mod page;
+#[cfg(test)]
+mod tests;

@@ -2,7 +2,7 @@
 
 use tokio::time::{Instant, timeout_at};
 
-use super::changes::{Changes, Stop};
+use super::changes::{Changes, Selection, Stop};
 use crate::model::{Denial, OrderedScan, Principal, ShardPage, Timestamp, Window};
 use crate::raft::ReadError;
 use crate::raft::node::handle::{Consistency, Node};
@@ -55,7 +55,8 @@ impl Node {
                     window.add(key);
                 }
             };
-            let mut changes = Changes::from_now(self, scan.database, scan.prefix.clone());
+            let keys = Selection { database: scan.database, prefix: scan.prefix.clone(), rules: None };
+            let mut changes = Changes::from_now(self, keys);
             let mut cursor = Some(0);
             while let Some(from) = cursor {
                 cursor = changes.scan(principal, from, &mut add)?;
