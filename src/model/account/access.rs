@@ -213,6 +213,15 @@ impl Permissions {
         matches!(self.reach(), Some(Reach::Grants { exact, .. }) if exact & (1 << grant) != 0)
     }
 
+    /// Whether these allow reads of some key with a prefix.
+    pub(crate) fn read_some(&self, prefix: &[u8]) -> bool {
+        if let Some(patterns) = self.patterns() {
+            return patterns.read_some(prefix);
+        }
+        let longer = self.grants.iter().map(|grant| &grant.prefix[..]).filter(|own| own.starts_with(prefix));
+        [prefix].into_iter().chain(longer).any(|key| self.allow(Access::Read, key))
+    }
+
     /// Whether one grant or pattern allows `access` to every key with a prefix.
     pub(crate) fn allow_prefix(&self, access: Access, prefix: &[u8]) -> bool {
         if let Some(patterns) = self.patterns() {

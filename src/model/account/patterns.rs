@@ -194,6 +194,16 @@ impl Patterns {
         self.keys.iter().any(|own| own.modes.cover(needed) && covers(&own.pattern.shape))
     }
 
+    /// Whether a readable key may begin with `prefix`. Of a glob, only the text before its first wildcard counts.
+    pub(super) fn read_some(&self, prefix: &[u8]) -> bool {
+        let overlaps = |start: &[u8]| start.starts_with(prefix) || prefix.starts_with(start);
+        self.keys.iter().filter(|own| own.modes.read).any(|own| match &own.pattern.shape {
+            Shape::Name(name) => name.starts_with(prefix),
+            Shape::Prefix(start) => overlaps(start),
+            Shape::Glob => overlaps(glob::prefix(&own.pattern.text)),
+        })
+    }
+
     pub(super) fn allow_all_keys(&self, needed: Modes) -> bool {
         self.keys.iter().any(|own| own.modes.cover(needed) && own.pattern.is_all())
     }

@@ -96,13 +96,15 @@ impl<'a> Rights<'a> {
 
     /// Checks a listing or a watch of a prefix, which needs read access to at least one possible key with it.
     pub(crate) fn on_listing(&self, prefix: &[u8]) -> Result<(), Denial> {
-        let Rights::Of(user, held) = self else { return self.on_key(Access::Read, prefix) };
-        // If the prefix, a grant of the user and a grant of the token share a key, the longest of them is such a key.
-        let grants =
-            user.permissions.grants().iter().chain(held.iter().flat_map(|held| held.permissions.grants()));
-        let longer = grants.map(|grant| &grant.prefix[..]).filter(|own| own.starts_with(prefix));
-        let is_allowed = [prefix].into_iter().chain(longer).any(|key| self.on_key(Access::Read, key).is_ok());
-        if is_allowed { Ok(()) } else { Err(Denial::Forbidden) }
+        self.judge(|user, held| {
+            // The key must also lie within a grant of the token, so it begins with the longer of that grant and the prefix.
+            let grants = held.iter().flat_map(|held| held.permissions.grants());
+            let longer = grants.map(|grant| &grant.prefix[..]).filter(|own| own.starts_with(prefix));
+            [prefix].into_iter().chain(longer).any(|start| {
+                held.is_none_or(|held| held.permissions.allow(Access::Read, start))
+                    && user.permissions.read_some(start)
+            })
+        })
     }
 
     /// Checks `access` to every key.

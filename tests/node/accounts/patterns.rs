@@ -166,6 +166,8 @@ fn tokens_and_http_follow_the_patterns() {
         |holder: &Holder, key| holder.send_with(&node, "PUT", &format!("/v1/kv/{key}"), &[], b"v").status;
     assert_eq!([put(&session, "shop:1"), put(&session, "other")], [201, 403]);
     assert_eq!(session.send(&node, "GET", "/v1/users").status, 403);
+    let list = |prefix| session.send(&node, "GET", &format!("/v1/kv?prefix={prefix}")).status;
+    assert_eq!(["", "sh", "shop:1", "shops", "other"].map(list), [200, 200, 200, 403, 403]);
 
     add(&mut admin, "look", "%R~shop:* &* +@all -@admin -@write");
     let look = Holder::of_session(&try_log_in(&node, "look", "look-password"));
