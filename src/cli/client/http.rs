@@ -66,6 +66,10 @@ pub(crate) fn call_socket(directory: &Path, call: &Call<'_>, timeout: Duration) 
 /// Reads an answer to its end.
 pub(super) fn answer(url: &str, call: &Call<'_>, response: Response<Body>) -> Result<Answer, Failure> {
     let status = response.status().as_u16();
+    // A proxy sends these when it has lost its node, which may have applied the write.
+    if matches!(status, 502 | 504) && !call.is_read() && !is_problem(&response) {
+        return Err(incomplete(url, call, &format!("status {status}")));
+    }
     let cookie = response.headers().get("Set-Cookie").and_then(|cookie| cookie.to_str().ok());
     let cookie = cookie.and_then(|cookie| cookie.split(';').next()).map(str::to_owned);
     let mut body = Vec::new();
@@ -174,8 +178,11 @@ fn send_to_socket(
 /// Whether a Kvorum server says that it cannot serve at the moment and has done nothing. A proxy may answer with the
 /// same status without knowing that.
 fn is_unavailable(response: &Response<Body>) -> bool {
-    let content_type = response.headers().get("Content-Type").and_then(|kind| kind.to_str().ok());
-    response.status().as_u16() == 503 && content_type == Some("application/problem+json")
+    response.status().as_u16() == 503 && is_problem(response)
+}
+
+fn is_problem(response: &Response<Body>) -> bool {
+    response.headers().get("Content-Type").is_some_and(|kind| kind == "application/problem+json")
 }
 
 /// Checks that a server runs. A proxy whose node is down responds with a server error.

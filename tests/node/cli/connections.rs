@@ -59,6 +59,8 @@ fn a_write_without_a_whole_response_has_an_unknown_outcome() {
     let home = Workspace::new();
     let second = TcpListener::bind("127.0.0.1:0").expect("a free port");
     second.set_nonblocking(true).expect("a socket");
+    let (proxy, _) = serve_once("HTTP/1.1 504 Gateway Timeout\r\nContent-Length: 0\r\n\r\n");
+    assert!(home.run(&format!("del k --url {proxy}"), 6).contains("the outcome is unknown"));
     for response in ["", "HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\n{}"] {
         let urls = format!("{},{}", serve_after_probe(response), second.local_addr().expect("an address"));
         assert!(home.run(&format!("del k --url {urls}"), 6).contains("the outcome is unknown"));
