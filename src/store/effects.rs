@@ -8,7 +8,7 @@ use crate::model::{
     Timestamp, Version,
 };
 use crate::store::Side;
-use crate::store::events::EventBuffer;
+use crate::store::events::{Buffer, EventBuffer};
 use crate::store::keyspace::{Keyspace, Record, Shared};
 
 /// Values of at least this many bytes are handed out as garbage instead of being freed under the lock.
@@ -16,10 +16,6 @@ const GARBAGE_BYTES: usize = 64 << 10;
 
 /// Memory for removals that is kept for the next use.
 const KEPT_BYTES: usize = 1 << 20;
-
-/// Keyspaces up to these sizes are freed at once.
-const SMALL_KEYS: u64 = 1_024;
-const SMALL_BYTES: u64 = 1 << 20;
 
 /// The notification of expired fields.
 pub(super) const HEXPIRED: (Notifications, &str) = (Notifications::HASH, "hexpired");
@@ -83,14 +79,6 @@ enum Held {
 }
 
 impl Garbage {
-    /// Whether dropping it takes about as long as handing it to another thread.
-    pub(crate) fn is_small(&self) -> bool {
-        match &self.0 {
-            Held::Keyspace(keyspace, _) => is_small(keyspace),
-            Held::Value(_) | Held::Side(_) => false,
-        }
-    }
-
     /// The database of the keys that a clear removed, and its principal.
     pub(crate) fn clear(&self) -> Option<(Database, Principal)> {
         if let Held::Keyspace(keyspace, author) = &self.0 { Some((keyspace.database, *author)) } else { None }
@@ -118,10 +106,6 @@ pub(super) fn expiry_events(record: &Record<'_>, now: Timestamp) -> &'static [(N
     }
 }
 
-fn is_small(keyspace: &Keyspace) -> bool {
-    keyspace.totals.keys <= SMALL_KEYS && keyspace.totals.bytes <= SMALL_BYTES
-}
-
 /// Receives the effects of applied entries. Reusable: [`Effects::clear`] keeps the memory.
 #[derive(Default)]
 pub struct Effects {
@@ -133,6 +117,8 @@ pub struct Effects {
     pub(crate) failed_check: Option<FailedCheck>,
     /// Counts of changes.
     pub changes: Changes,
+    /// The keys that flushes have removed with their whole keyspace, so that [`Effects::removals_after`] lacks them.
+    pub(crate) unlisted_keys: u64,
     /// Drop this on another thread.
     pub garbage: Vec<Garbage>,
     /// The principal of the running transaction, or of the running part of a round.
@@ -179,6 +165,7 @@ impl Effects {
         self.answers.clear();
         self.failed_check = None;
         self.changes = Changes::default();
+        self.unlisted_keys = 0;
         self.garbage.clear();
         self.removals.clear();
         self.swapped.clear();
@@ -187,25 +174,24 @@ impl Effects {
         self.removals.shrink_to(KEPT_BYTES / size_of::<Entry>());
     }
 
-    /// Keys that are gone, in the order of removal.
-    pub fn removals(&self) -> impl ExactSizeIterator<Item = Removal<'_>> {
-        self.removals_after(0)
+    /// Keys that are gone, in the order of removal. A flush is one removal.
+    pub fn removals(&self) -> impl Iterator<Item = Removal<'_>> {
+        let all = self.removals_after(0).map(|(removal, _)| removal);
+        all.filter(|removal| removal.reason != Reason::Cleared || removal.key.is_empty())
     }
 
-    /// The same without the first `count`.
-    pub(crate) fn removals_after(&self, count: usize) -> impl ExactSizeIterator<Item = Removal<'_>> {
+    /// All removals but the first `count`. A flush is followed by the keys that it has removed one by one.
+    pub(crate) fn removals_after(
+        &self,
+        count: usize,
+    ) -> impl ExactSizeIterator<Item = (Removal<'_>, Circumstances)> {
         let before = count.checked_sub(1).and_then(|last| self.removals.get(last));
         let mut start = before.map_or(0, |entry| entry.key_end);
         self.removals.get(count..).unwrap_or_default().iter().map(move |entry| {
-            let key = &self.arena[std::mem::replace(&mut start, entry.key_end)..entry.key_end];
-            Removal { key, version: entry.version, reason: entry.reason, position: entry.position }
+            let &Entry { database, key_end, version, reason, class, author, position } = entry;
+            let key = &self.arena[std::mem::replace(&mut start, key_end)..key_end];
+            (Removal { key, version, reason, position }, Circumstances { database, class, author })
         })
-    }
-
-    /// The circumstances of each of [`Effects::removals_after`].
-    pub(crate) fn circumstances_after(&self, count: usize) -> impl Iterator<Item = Circumstances> {
-        let of = |&Entry { database, class, author, .. }: &Entry| Circumstances { database, class, author };
-        self.removals.iter().skip(count).map(of)
     }
 
     /// The databases that have exchanged their keys with others.
@@ -227,10 +213,10 @@ impl Effects {
     }
 
     /// Notes that the value or the deadline of a key was written.
-    pub(super) fn push_put(&mut self, database: Database, record: &Record<'_>) {
+    pub(super) fn push_put(&mut self, database: Database, record: &Record<'_>, buffer: Buffer) {
         self.changes.written += 1;
         if let Some(events) = &mut self.events {
-            events.push_put(database, record);
+            events.push_put(database, record, buffer);
         }
     }
 
@@ -250,6 +236,22 @@ impl Effects {
         if let Some(events) = &mut self.events {
             events.push_removal(reason.into(), (database, key), kind, version);
         }
+        self.list_removal(database, key, class, version, reason);
+    }
+
+    /// Notes a key of the latest flush, whose event stands for all its keys.
+    pub(super) fn push_flushed(&mut self, database: Database, record: &Record<'_>) {
+        self.list_removal(database, record.key(), record.class(), Version(record.version()), Reason::Cleared);
+    }
+
+    fn list_removal(
+        &mut self,
+        database: Database,
+        key: &[u8],
+        class: Class,
+        version: Version,
+        reason: Reason,
+    ) {
         self.arena.extend_from_slice(key);
         let key_end = self.arena.len();
         self.removals.push(Entry {
@@ -306,7 +308,7 @@ impl Effects {
     }
 
     pub(super) fn discard_keyspace(&mut self, keyspace: Box<Keyspace>) {
-        if !is_small(&keyspace) {
+        if !keyspace.is_small() {
             self.garbage.push(Garbage(Held::Keyspace(keyspace, Principal::Anonymous)));
         }
     }

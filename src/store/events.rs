@@ -1,5 +1,8 @@
 //! The events of one log entry: every change of a key and every message, in the order of apply. They are equal on all
 //! replicas.
+//!
+//! The event of a put has the whole string, which a short command such as EXPIRE or RENAME does not bring. So the memory for the
+//! values of one entry has a limit. Later events [lack](Header::lacks_value) theirs.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -28,6 +31,18 @@ pub(crate) struct EventBuffer {
     /// Each origin, with the number of its first header.
     origins: Vec<(usize, u64)>,
     maybe_protected: Vec<usize>,
+    /// The memory of the values of normal keys, and of protected ones.
+    value_bytes: [u64; 2],
+    /// The limit for each of the two.
+    pub(crate) max_value_bytes: Option<u64>,
+}
+
+/// The buffer of a long value after a write.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Buffer {
+    /// The write has allocated it, so its event keeps that much more memory alive.
+    New,
+    Kept,
 }
 
 /// The events of an applied entry, or [some](Events::select) of them.
@@ -72,6 +87,8 @@ pub(crate) struct Header {
 #[derive(Clone, Copy)]
 enum Value {
     None,
+    /// The values of the entry had reached their limit.
+    Omitted,
     /// This many bytes after the key.
     Inline(u32),
     /// At this index of the shared values.
@@ -102,34 +119,49 @@ impl Header {
             value: Value::None,
         }
     }
+
+    /// Whether this put of a string has lost its value to the limit. A reader that needs values cannot go on.
+    pub(crate) fn lacks_value(&self) -> bool {
+        matches!(self.value, Value::Omitted)
+    }
 }
 
 impl EventBuffer {
     /// Adds the event of a key whose value or deadline was written.
-    pub(super) fn push_put(&mut self, database: Database, record: &Record<'_>) {
+    pub(super) fn push_put(&mut self, database: Database, record: &Record<'_>, buffer: Buffer) {
         let header =
             self.push(Cause::Put, (database, record.key()), record.kind(), Version(record.version()));
-        let value = match record.shared_value() {
-            _ if record.kind() != Kind::String => Value::None,
-            // The feed would keep it in memory after the next write, and no message to a watcher holds it.
-            Some(shared) if shared.len() as u64 > MAX_VALUE_BYTES => Value::None,
-            Some(shared) => {
-                let revision = record.long().and_then(|long| long.revision(shared, &self.retained_bytes));
-                self.shared.push(revision.map_or_else(
-                    || Shared::Whole(shared.clone()),
-                    |revision| Shared::Spliced(revision, shared.len()),
-                ));
-                Value::Shared(self.shared.len() as u32 - 1)
-            }
-            None => {
-                self.arena.extend_from_slice(record.value());
-                Value::Inline(record.value().len() as u32)
-            }
-        };
+        let value = self.push_value(record, buffer);
         self.headers.push(Header { deadline: record.deadline(), value, ..header });
         if record.class() != Class::Normal {
             self.mark_protected();
         }
+    }
+
+    fn push_value(&mut self, record: &Record<'_>, buffer: Buffer) -> Value {
+        // The feed would keep a longer one in memory after the next write, and no message to a watcher holds it.
+        if record.kind() != Kind::String || record.value().len() as u64 > MAX_VALUE_BYTES {
+            return Value::None;
+        }
+        let string = record.value();
+        let shared = record.shared_value();
+        let value_bytes = &mut self.value_bytes[usize::from(record.class() != Class::Normal)];
+        if self.max_value_bytes.is_some_and(|max_bytes| *value_bytes > max_bytes) {
+            return Value::Omitted;
+        }
+        if shared.is_none() || buffer == Buffer::New {
+            *value_bytes += string.len() as u64;
+        }
+        let Some(shared) = shared else {
+            self.arena.extend_from_slice(string);
+            return Value::Inline(string.len() as u32);
+        };
+        let revision = record.long().and_then(|long| long.revision(shared, &self.retained_bytes));
+        self.shared.push(revision.map_or_else(
+            || Shared::Whole(shared.clone()),
+            |revision| Shared::Spliced(revision, shared.len()),
+        ));
+        Value::Shared(self.shared.len() as u32 - 1)
     }
 
     /// Notes that the latest put has changed only the deadline.
@@ -208,6 +240,7 @@ impl EventBuffer {
     /// Takes the events, if there are any.
     pub(crate) fn take(&mut self) -> Option<Events> {
         let origins = std::mem::take(&mut self.origins).into();
+        self.value_bytes = [0; 2];
         if self.headers.is_empty() && self.messages.is_empty() {
             return None;
         }
@@ -280,11 +313,17 @@ impl Events {
         &self.maybe_protected
     }
 
-    /// A copy of the events with these ascending ordinals. The last one of each transaction ends it.
-    pub(crate) fn select(&self, ordinals: Vec<usize>) -> Events {
+    /// The ordinals of the events that end a transaction.
+    pub(crate) fn transaction_ends(&self) -> Vec<usize> {
+        self.numbered(0).filter(|(_, header)| header.ends_transaction).map(|(ordinal, _)| ordinal).collect()
+    }
+
+    /// A copy of the events with these ascending ordinals. The last one of each transaction ends it. `ends` are the
+    /// [`Events::transaction_ends`], which all selections of an entry share.
+    pub(crate) fn select(&self, ordinals: Vec<usize>, ends: &[usize]) -> Events {
         let inline_bytes = |header: &Header| match header.value {
             Value::Inline(length) => usize::from(header.key_length) + length as usize,
-            Value::None | Value::Shared(_) => usize::from(header.key_length),
+            Value::None | Value::Omitted | Value::Shared(_) => usize::from(header.key_length),
         };
         let mut arena = Vec::with_capacity(ordinals.iter().map(|at| inline_bytes(&self.headers[*at])).sum());
         let (mut shared, mut retained_bytes) = (Vec::new(), 0);
@@ -300,8 +339,8 @@ impl Events {
                 shared.push(value);
             }
             let next = ordinals.get(number + 1).copied().unwrap_or(self.total);
-            header.ends_transaction =
-                self.headers[ordinal..next].iter().any(|between| between.ends_transaction);
+            let end = ends.get(ends.partition_point(|end| *end < ordinal));
+            header.ends_transaction = end.is_some_and(|end| *end < next);
             header
         };
         let headers = ordinals.iter().enumerate().map(copy).collect();
@@ -342,7 +381,7 @@ impl Events {
     pub(crate) fn value(&self, header: &Header) -> Option<Bytes> {
         let start = header.key_start + usize::from(header.key_length);
         match header.value {
-            Value::None => None,
+            Value::None | Value::Omitted => None,
             Value::Inline(length) => Some(self.arena.slice(start..start + length as usize)),
             Value::Shared(index) => Some(match &self.shared[index as usize] {
                 Shared::Whole(string) => string.clone(),

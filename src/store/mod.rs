@@ -35,6 +35,7 @@ mod execute;
 mod feature;
 mod fields;
 mod flight;
+mod flush;
 mod ghosts;
 mod globals;
 mod hash;

@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use bytes::Bytes;
+
 use crate::model::{
     Command, Condition, Database, HeldPop, Key, Kind, Outcome, PopId, RegistryChange, Swap, Timestamp,
 };
@@ -131,7 +133,9 @@ impl Pops {
     }
 
     pub(super) fn forget_database(&mut self, database: Database) {
-        let keys: Vec<_> = self.sources.keys().filter(|key| key.database() == database).cloned().collect();
+        let first = Key::unchecked(Bytes::new()).in_database(database);
+        let keys = self.sources.range(first..).map(|(key, _)| key);
+        let keys: Vec<_> = keys.take_while(|key| key.database() == database).cloned().collect();
         keys.iter().for_each(|key| self.forget(key));
     }
 }

@@ -14,7 +14,7 @@ use super::registry::Registry;
 use crate::model::{
     Class, Database, Key, Kind, Level, Notifications, Reason, Settings, Slot, Timestamp, Touch, Version,
 };
-use crate::store::keyspace::{Databases, InPlace, Keyspace, Place, WINDOW};
+use crate::store::keyspace::{Databases, InPlace, Keyspace, Place, Shared, WINDOW};
 use crate::store::transaction::{Guard, Stage};
 
 /// The replicated state machine. Deterministic: equal entries in equal order make equal stores.
@@ -40,6 +40,10 @@ pub struct Store {
     pub(super) parked: Vec<(Database, Slot)>,
     /// The weight of a use in the running log entry.
     pub(super) weight: u64,
+    /// The revision before the running log entry. Not replicated: it only decides where memory is freed.
+    entry_revision: u64,
+    /// The keyspaces that the running log entry has flushed. Not replicated: it only decides how they are emptied.
+    pub(super) flushed: [bool; Database::COUNT],
     /// Not replicated, and never read by apply.
     pub(super) ghosts: Ghosts,
     /// The revisions before and after the last run of expiries of fields. Not replicated, and in no snapshot.
@@ -75,6 +79,8 @@ impl Store {
             cut: None,
             parked: Vec::new(),
             weight: DEFAULT_WEIGHT,
+            entry_revision: 0,
+            flushed: Default::default(),
             ghosts: Ghosts::default(),
             guard: Guard::default(),
             stage: Stage::default(),
@@ -130,6 +136,8 @@ impl Store {
     pub(super) fn begin_entry(&mut self, at: Timestamp, touches: &[Touch]) {
         // Time never runs backwards, or a key once seen as expired would come back.
         self.now = self.now.max(at);
+        self.entry_revision = self.revision;
+        self.flushed = Default::default();
         self.weight =
             touches.last().and_then(Touch::weight).map_or(DEFAULT_WEIGHT, |weight| weight.min(MAX_WEIGHT));
         if !self.policy().counts_uses() {
@@ -376,8 +384,17 @@ impl Store {
     pub(super) fn discard(&mut self, place: Place, effects: &mut Effects) {
         self.displace(place, effects);
         let hash = self.databases.hash(self.databases.at(place).key());
+        let version = self.databases.at(place).version();
         let given_up = self.databases[place.database].remove(place.address, hash);
-        effects.discard_value(given_up);
+        self.free(given_up, version, effects);
+    }
+
+    /// Frees the value that a key had at `version`. A string of the running entry is freed at once, because short commands
+    /// such as RENAME can build a long one again and again.
+    pub(super) fn free(&self, value: Option<Shared>, version: u64, effects: &mut Effects) {
+        let is_new_string =
+            |value: &Shared| matches!(value, Shared::Bytes(_)) && version > self.entry_revision;
+        effects.discard_value(value.filter(|value| !is_new_string(value)));
     }
 
     /// Counts an entry that was written with a deadline in the past.
@@ -391,32 +408,6 @@ impl Store {
             Reason::Expired,
         );
         effects.mark_protected();
-    }
-
-    /// Replaces a keyspace by an empty one, in O(1) whatever its size. Returns how many keys there were.
-    pub(super) fn clear(&mut self, database: Database, effects: &mut Effects) -> u64 {
-        self.abort_staging();
-        self.forget_pops_in(database);
-        if let Some(rest) = self.registry.undone.without(database) {
-            Arc::make_mut(&mut self.registry).undone = Arc::new(rest);
-        }
-        self.revision += 1;
-        effects.push_removal(
-            (database, &[]),
-            (Kind::String, Class::Normal),
-            Version(self.revision),
-            Reason::Cleared,
-        );
-        effects.mark_protected();
-        let Some(old) = self.databases.take(database) else { return 0 };
-        let keys = old.totals.keys - u64::from(old.tallies.hidden.keys);
-        effects.changes.cleared += keys;
-        match &mut self.cut {
-            Some(cut) if cut.needs(database) => cut.freeze(old),
-            _ => effects.discard_cleared(old),
-        }
-        self.guard.forget();
-        keys
     }
 
     /// Takes all keys out of a store that a snapshot is about to replace. Dropping the result frees them.
@@ -438,7 +429,7 @@ impl Store {
         Some(lend(place.database, &self.databases.at(place)))
     }
 
-    /// One past the highest slot of database 0 that was ever taken since the last clear or load.
+    /// One past the highest slot of database 0 that its keyspace has ever taken.
     pub fn end_slot(&self) -> Slot {
         Slot(self.databases[Database::DEFAULT].slots.end())
     }

@@ -12,6 +12,7 @@ impl Store {
     /// The leader has checked that all rules treat the keys of both databases alike, and that no move has any.
     pub(super) fn swap(&mut self, swap: Swap, effects: &mut Effects) {
         self.databases.swap(swap);
+        swap.exchange(&mut self.flushed);
         self.cut.iter_mut().for_each(|cut| cut.swap(swap));
         if !self.pops().is_empty() {
             self.pops_mut().swap(swap);

@@ -84,7 +84,7 @@ impl Store {
             totals: [self.databases[Database::DEFAULT].totals, others],
             settings: self.settings,
             initialized: self.initialized,
-            is_cleared: false,
+            clears: 0,
         };
         let failure = draft.run(&mut stage, &self.databases);
         stage.keys.clear();
@@ -102,7 +102,7 @@ impl Store {
         }
         // A clear removes the entries that would be counted as victims.
         let keys = draft.transaction.commands.iter().filter_map(Command::key);
-        let has_room = !draft.is_cleared && self.make_room(need, keys, draft.settings.eviction, effects);
+        let has_room = draft.clears == 0 && self.make_room(need, keys, draft.settings.eviction, effects);
         if has_room { Verdict::Publish } else { Verdict::Refuse(Outcome::OutOfMemory, None) }
     }
 
@@ -125,7 +125,7 @@ impl Store {
                 }
             });
             let base = Version(present.as_ref().map_or(0, |present| present.version));
-            stage.entries.push(Staged { base, present });
+            stage.entries.push(Staged { base, present, clears: 0 });
         }
     }
 }

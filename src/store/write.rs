@@ -1,6 +1,7 @@
 //! The changes of a single key, which transactions and rounds share. Each takes a revision.
 
 use super::effects::Effects;
+use super::events::Buffer;
 use super::hash::has_blocks;
 use super::keyspace::{HashedString, InPlace};
 use super::state::Store;
@@ -53,14 +54,15 @@ impl Store {
             }
             Some(place) => {
                 self.displace(place, effects);
+                let version = self.databases.at(place).version();
                 let (address, old) =
                     self.databases[database].rewrite(place.address, hash, key.as_bytes(), value, stamp);
-                effects.discard_value(old);
+                self.free(old, version, effects);
                 address
             }
         };
         self.note_write(key, Place { database, address }, found.is_none());
-        effects.push_put(database, &self.databases.at(Place { database, address }));
+        effects.push_put(database, &self.databases.at(Place { database, address }), Buffer::New);
         Version(stamp.version)
     }
 
@@ -77,7 +79,7 @@ impl Store {
         let class = self.class_for(target.key, self.databases.at(place).kind(), deadline);
         let stamp = self.next_stamp(Some(place), class, deadline);
         let address = self.databases[place.database].restamp(place.address, target.hash, stamp, change);
-        effects.push_put(place.database, &self.databases.at(Place { address, ..place }));
+        effects.push_put(place.database, &self.databases.at(Place { address, ..place }), Buffer::Kept);
         Version(stamp.version)
     }
 

@@ -7,7 +7,7 @@
 //!
 //! Nothing here is replicated. A wake-up is a hint: the waiter's command decides, on the leader.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
@@ -104,10 +104,13 @@ impl Blocked {
             // The consumers of a removed group must get their error.
             return lines.values().flat_map(BTreeMap::values).for_each(Line::wake);
         }
+        let mut woken = BTreeSet::new();
         for header in events.headers().iter().filter(|header| header.kind != Kind::String) {
             let Ok(key) = Key::new(events.shared_key(header)) else { continue };
             let lanes = lines.get(&(key.in_database(header.database), header.kind));
-            lanes.into_iter().flat_map(BTreeMap::values).for_each(Line::wake_for_change);
+            // An entry may change one stream thousands of times, and each XREAD has a line of its own.
+            let is_new = |_: &_| woken.insert((header.database, header.kind as u8, events.key(header)));
+            lanes.filter(is_new).into_iter().flat_map(BTreeMap::values).for_each(Line::wake_for_change);
         }
     }
 

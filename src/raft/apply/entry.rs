@@ -15,6 +15,8 @@ pub(super) struct Prepared {
     pub(super) tags: Tags,
     pub(super) entry: LogEntry,
     pub(super) round: Option<(Round, Prebuilt)>,
+    /// The size of the encoded entry.
+    pub(super) bytes: u64,
 }
 
 impl Prepared {
@@ -38,7 +40,7 @@ impl Prepared {
             }
             (round, prebuilt)
         });
-        Ok(Prepared { tags, entry, round })
+        Ok(Prepared { tags, entry, round, bytes: bytes.len() as u64 })
     }
 }
 

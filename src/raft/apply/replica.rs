@@ -266,7 +266,7 @@ impl Replica {
         (yield_policy, commands): (&dyn YieldPolicy, &mut usize),
     ) -> io::Result<()> {
         let prepared = self.prepare(id, proposal).await.map_err(|error| self.refuse(id, &error))?;
-        let Some(Prepared { tags, entry, round }) = prepared else { return Ok(()) };
+        let Some(Prepared { tags, entry, round, bytes }) = prepared else { return Ok(()) };
         let mut batch = self.pending.applied(id.index);
         let _span = self.traces().find(id.index).and_then(|context| Span::child("apply", context));
         if let Some(Batch { span: Some(_), callers, .. }) = &mut batch {
@@ -294,7 +294,7 @@ impl Replica {
         awaited.sort_by_key(|(position, _)| *position);
         let positions: Vec<_> = awaited.iter().map(|(position, _)| *position).collect();
         effects.begin(id.index, false);
-        effects.events();
+        effects.events().max_value_bytes = Some(bytes.saturating_add(self.feed.max_bytes()));
         let mut progress = Progress::new(&entry, awaited);
         let (mut is_current, has_round) = (true, round.is_some());
         match round {

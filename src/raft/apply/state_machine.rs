@@ -98,9 +98,8 @@ impl StateMachine {
     /// Frees the old keyspace after a FLUSHALL. It may hold millions of entries, so a separate thread frees
     /// it.
     fn drop_garbage(&mut self) {
-        let mut garbage = take(&mut self.effects.garbage);
+        let garbage = take(&mut self.effects.garbage);
         self.effects.clear();
-        garbage.retain(|garbage| !garbage.is_small());
         if garbage.is_empty() {
             return;
         }

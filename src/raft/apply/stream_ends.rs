@@ -4,7 +4,7 @@
 //! entries that were sent later than the XREAD. So the reader first sets a mark, which follows the stream only through
 //! the log entries up to a given time.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -69,7 +69,10 @@ impl StreamEnds {
         if events.headers().iter().any(|header| header.cause == Cause::Clear) {
             return marks.iter_mut().for_each(|((key, _), mark)| mark.follow(key, &store));
         }
-        for header in events.headers() {
+        let mut seen = BTreeSet::new();
+        for header in
+            events.headers().iter().filter(|header| seen.insert((header.database, events.key(header))))
+        {
             let Ok(key) = Key::new(events.shared_key(header)) else { continue };
             let key = key.in_database(header.database);
             let readers = marks.range_mut((key.clone(), 0)..=(key, u64::MAX));

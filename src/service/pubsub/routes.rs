@@ -206,19 +206,30 @@ impl Routes {
 
     /// Queues the pushes for the entry at `index`.
     pub(super) fn dispatch(&mut self, index: u64, events: &Events) {
-        for (number, header) in events.headers().iter().enumerate() {
-            self.change(events.key(header), events.origin(number));
-        }
+        let headers = events.headers().iter().enumerate();
+        self.change_all(headers.map(|(number, header)| (events.key(header), events.origin(number))));
         for (message, key) in events.messages() {
             self.publish(index, message, key.as_deref(), false);
         }
     }
 
-    /// Queues the invalidations for a changed key. An empty one stands for all keys.
-    pub(super) fn change(&mut self, key: &[u8], origin: u64) {
-        if key.is_empty() {
-            return self.flush();
+    /// Queues the invalidations for the changed keys of one entry, each with its origin. An empty key stands for all keys.
+    /// No client reads between these changes, so it needs each invalidation only once.
+    pub(super) fn change_all<'a>(&mut self, changes: impl Iterator<Item = (&'a [u8], u64)>) {
+        let mut has_flushed = false;
+        let mut broadcast = BTreeSet::new();
+        for (key, origin) in changes {
+            if key.is_empty() {
+                if !std::mem::replace(&mut has_flushed, true) {
+                    self.flush();
+                }
+            } else if self.tracked.prefix_count() == 0 || broadcast.insert((key, origin)) {
+                self.change(key, origin);
+            }
         }
+    }
+
+    fn change(&mut self, key: &[u8], origin: u64) {
         self.changes.record(key, origin);
         let mut clients = self.tracked.take_key(key);
         // The writer gets no invalidation, so it keeps the key in its cache.

@@ -270,10 +270,8 @@ impl Hub {
         };
         stream.next = Next::At(next.max(position));
         for entry in entries.into_iter().filter(|entry| entry.index >= position) {
-            for (key, origin) in entry.keys.iter().zip(entry.origins) {
-                state.routes.change(key, origin);
-                self.lines.wake(key);
-            }
+            state.routes.change_all(entry.keys.iter().map(|key| &key[..]).zip(entry.origins));
+            BTreeSet::from_iter(&entry.keys).into_iter().for_each(|key| self.lines.wake(key));
             for FollowedMessage { is_sharded, channel, payload, key } in entry.messages {
                 state.routes.publish(
                     u64::MAX,

@@ -53,11 +53,10 @@ impl Databases {
         &mut self[database]
     }
 
-    /// Takes all keys out of a database in O(1). `None` if it has none.
-    pub(crate) fn take(&mut self, database: Database) -> Option<Box<Keyspace>> {
-        self.get(database).filter(|keyspace| keyspace.totals.keys > 0)?;
+    /// Takes all keys out of an open database in O(1).
+    pub(crate) fn take(&mut self, database: Database) -> Box<Keyspace> {
         let empty = self.empty(database);
-        Some(Box::new(std::mem::replace(&mut self[database], empty)))
+        Box::new(std::mem::replace(&mut self[database], empty))
     }
 
     /// Exchanges two keyspaces in O(1).

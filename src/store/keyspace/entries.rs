@@ -1,4 +1,4 @@
-//! A keyspace: the entries of a database with their indexes and totals. FLUSHDB replaces it as a whole.
+//! A keyspace: the entries of a database with their indexes and totals. FLUSHDB replaces a large one as a whole.
 //!
 //! Each method here changes records, slots, index, lists, deadlines, totals and sums together; nothing
 //! outside changes any of them alone.
@@ -21,6 +21,10 @@ use crate::model::{Class, Database, HashSlot, Recency, Rules, ShardState, Slot};
 use crate::store::collection::Collection;
 use crate::store::hash::{Sum, content_hash, key_hash, order_hash};
 use crate::store::level::cost;
+
+/// The limits of a [small](Keyspace::is_small) keyspace.
+const SMALL_SLOTS: u32 = 1_024;
+const SMALL_BYTES: u64 = 1 << 20;
 
 /// Accounted bytes and keys.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -158,6 +162,11 @@ impl Keyspace {
             protected: Protected::default(),
             pass: None,
         }
+    }
+
+    /// Whether freeing its keys takes about as long as handing them to another thread.
+    pub(crate) fn is_small(&self) -> bool {
+        self.slots.end() <= SMALL_SLOTS && self.totals.bytes <= SMALL_BYTES
     }
 
     pub(crate) fn find(&self, hash: u64, key: &[u8]) -> Option<Address> {

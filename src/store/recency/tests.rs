@@ -235,7 +235,7 @@ proptest! {
             if !was_settled {
                 continue;
             }
-            for (removal, database) in effects.removals().zip(effects.circumstances_after(0).map(|one| one.database)) {
+            for (removal, crate::store::Circumstances { database, .. }) in effects.removals_after(0) {
                 let class = store.registry.eviction_rules().class(database, removal.key, Kind::String, false);
                 prop_assert!(removal.reason != Reason::Evicted || class != Class::Never);
             }

@@ -21,6 +21,8 @@ pub(crate) struct Staged {
     /// The key's version in the store, which a refused transaction keeps.
     pub(crate) base: Version,
     pub(crate) present: Option<Present>,
+    /// The number of the transaction's clears that `present` reflects.
+    pub(crate) clears: usize,
 }
 
 pub(crate) struct Present {
@@ -46,7 +48,8 @@ pub(crate) struct Draft<'a> {
     pub(crate) totals: [Totals; 2],
     pub(crate) settings: Settings,
     pub(crate) initialized: bool,
-    pub(crate) is_cleared: bool,
+    /// The number of clears so far. Each key catches up at its next command.
+    pub(crate) clears: usize,
 }
 
 impl Present {
@@ -87,11 +90,7 @@ impl Draft<'_> {
             Command::Clear => {
                 self.revision += 1;
                 self.totals[0] = Totals::default();
-                self.is_cleared = true;
-                let staged = stage.keys.keys().iter().zip(&mut stage.entries);
-                staged
-                    .filter(|(key, _)| key.database() == Database::DEFAULT)
-                    .for_each(|(_, staged)| staged.present = None);
+                self.clears += 1;
             }
             Command::Configure(change) => self.settings = change.applied_to(self.settings),
             Command::Initialize { settings, .. } if !self.initialized => {
@@ -114,6 +113,9 @@ impl Draft<'_> {
         let totals = &mut self.totals[usize::from(database != Database::DEFAULT)];
         let number = stage.keys.find(database, key).expect("all keys were collected");
         let staged = &mut stage.entries[number];
+        if database == Database::DEFAULT && std::mem::replace(&mut staged.clears, self.clears) < self.clears {
+            staged.present = None;
+        }
         let current = staged.present.as_ref().map(|present| present.current(records, self.transaction));
         let decision = decide(command, current, self.now, self.settings.max_value_bytes)?;
         if let Decision::Leave(outcome) = decision {

@@ -85,7 +85,7 @@ impl View<'_> {
         let log_bytes = self.log_bytes + bytes;
         let copies = if log_bytes > MAX_ROUND_BYTES { self.long_copies(log_bytes) } else { LOG_COPIES };
         let replicated = copies * log_bytes + self.string_bytes;
-        let memory = self.keys.len() * OPENED_BYTES + replicated + self.allocated_bytes;
+        let memory = self.keys.len() * OPENED_BYTES + self.copied_bytes + replicated + self.allocated_bytes;
         if log_bytes > MAX_STAGED_BYTES {
             Err(self.unless_deferred(Fault::TooLarge(MAX_RESULT_BYTES)))
         } else if memory as u64 > self.spare_bytes || replicated as u64 > self.peer_spare_bytes {

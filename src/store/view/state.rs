@@ -1,7 +1,9 @@
 //! The state of a view, and how it opens keys.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use bytes::Bytes;
 use siphasher::sip::SipHasher13;
 
 use super::entry::{Entry, Fault, Forecast, Stored};
@@ -21,6 +23,9 @@ use crate::store::registry::Registry;
 
 /// Loading a value copies at most about this many bytes. The store shares larger ones.
 const COPIED_BYTES: usize = 8 << 10;
+
+/// The work of visiting one open key, mutation or held pop.
+pub(super) const VISIT_BYTES: u64 = 64;
 
 /// Fetches a key from a store that does not change while the view lives.
 pub(crate) type Source<'a> = &'a (dyn Fn(&Key) -> Option<Stored> + Sync);
@@ -110,6 +115,8 @@ pub(crate) struct View<'a> {
     pub(super) overlap: Option<Overlap<'a>>,
     pub(super) keys: KeyMap<Opened>,
     pub(super) cleared: [bool; Database::COUNT],
+    /// The keys written since the last clear of their database, by the database of the store, which no swap changes.
+    pub(super) rewritten: BTreeMap<Database, Vec<Key>>,
     /// For each database, the database of the store that has its keys.
     pub(super) stored_databases: [Database; Database::COUNT],
     pub(super) space: Space,
@@ -162,6 +169,8 @@ pub(crate) struct View<'a> {
     pub(super) allocated_bytes: usize,
     /// The memory of padded and copied strings.
     pub(super) string_bytes: usize,
+    /// The memory of the small values that were copied out of the store.
+    pub(super) copied_bytes: usize,
 }
 
 impl Lookups {
@@ -218,6 +227,7 @@ impl<'a> View<'a> {
             overlap: None,
             keys: KeyMap::new(hasher),
             cleared: Default::default(),
+            rewritten: BTreeMap::new(),
             stored_databases: Database::EACH,
             stored_space: space.clone(),
             space,
@@ -252,6 +262,7 @@ impl<'a> View<'a> {
             max_work_bytes: MAX_READ_BYTES,
             allocated_bytes: 0,
             string_bytes: 0,
+            copied_bytes: 0,
         }
     }
 
@@ -285,6 +296,9 @@ impl<'a> View<'a> {
 
     fn insert(&mut self, key: Key, stored: Option<Stored>) {
         self.note_fetch(stored.as_ref());
+        let is_copy = |entry: &&Entry| entry.string().map_or(entry.size() <= COPIED_BYTES, Bytes::is_unique);
+        self.copied_bytes +=
+            stored.as_ref().map(|stored| &stored.entry).filter(is_copy).map_or(0, Entry::size);
         self.keys
             .insert(key, Box::new(Opened { stored, written: None, is_used: false, is_protected: false }));
     }

@@ -1,11 +1,8 @@
 //! Swaps of databases in a view. The store does not change under a view, so the view remembers where each database is.
 
 use super::entry::Fault;
-use super::state::View;
+use super::state::{VISIT_BYTES, View};
 use crate::model::{Access, Database, Key, Mutation, Placement, Swap};
-
-/// The work of renaming an open key.
-const RENAME_BYTES: u64 = 64;
 
 impl View<'_> {
     /// Exchanges the keys of two databases. Returns why the rules do not allow that, if so.
@@ -36,7 +33,9 @@ impl View<'_> {
         }
         self.locate_all(first, b"")?;
         self.locate_all(second, b"")?;
-        self.spend(RENAME_BYTES * self.keys.len() as u64)?;
+        // The view renames its open keys, and apply renames the held pops.
+        let pops = self.registry.as_ref().map_or(0, |registry| registry.pops().len());
+        self.spend(VISIT_BYTES * (self.keys.len() + pops) as u64)?;
         self.mutate(Mutation::Swap(swap));
         Ok(None)
     }

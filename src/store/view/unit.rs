@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::entry::Fault;
-use super::state::{Mark, Reach, View};
-use crate::model::{Eviction, Key, LogRoom, Mutation, Principal, Victims, WriteKind};
+use super::state::{Mark, Reach, VISIT_BYTES, View};
+use crate::model::{Database, Eviction, Key, LogRoom, Mutation, Principal, Victims, WriteKind};
 
 impl View<'_> {
     /// Begins a command of a pipeline, or a transaction.
@@ -70,7 +70,10 @@ impl View<'_> {
         }
         let mut mutations = std::mem::take(&mut self.mutations);
         mutations.truncate(self.mark.mutations);
+        // A round with many failing units then ends early, instead of replaying itself for each.
+        self.spent_bytes += VISIT_BYTES * (mutations.len() + self.keys.len()) as u64;
         self.undo_swaps();
+        self.rewritten.clear();
         for (_, opened) in self.keys.iter_mut() {
             (opened.written, opened.is_protected) = (None, false);
         }
@@ -102,11 +105,11 @@ impl View<'_> {
             return mutations;
         }
         let mut joined = Vec::with_capacity(mutations.len());
-        let mut splices = BTreeMap::<Key, usize>::new();
+        let mut splices: [BTreeMap<Key, usize>; Database::COUNT] = Default::default();
         for mutation in mutations {
             match mutation {
                 Mutation::Splice { key, patches } => {
-                    let at = *splices.entry(key.clone()).or_insert(joined.len());
+                    let at = *splices[key.database().index()].entry(key.clone()).or_insert(joined.len());
                     match joined.get_mut(at) {
                         Some(Mutation::Splice { patches: earlier, .. }) => earlier.extend(patches),
                         _ => joined.push(Mutation::Splice { key, patches }),
@@ -114,11 +117,11 @@ impl View<'_> {
                 }
                 other => {
                     match other {
-                        Mutation::Clear(database) => splices.retain(|key, _| key.database() != database),
-                        Mutation::Swap(_) => splices.clear(),
+                        Mutation::Clear(database) => splices[database.index()].clear(),
+                        Mutation::Swap(_) => splices = Default::default(),
                         _ => {}
                     }
-                    other.keys().for_each(|key| _ = splices.remove(key));
+                    other.keys().for_each(|key| _ = splices[key.database().index()].remove(key));
                     joined.push(other);
                 }
             }

@@ -149,12 +149,7 @@ impl View<'_> {
                 self.write(to, |written| written.entry = entry);
             }
             Mutation::Evict(key) => self.write(key, |written| written.entry = None),
-            Mutation::Clear(database) => {
-                let keys = self.keys.iter_mut().filter(|(key, _)| key.database() == *database);
-                keys.for_each(|(_, opened)| opened.written = Some(Written::ABSENT));
-                self.cleared[database.index()] = true;
-                self.space.clear(*database);
-            }
+            Mutation::Clear(database) => self.apply_clear(*database),
             Mutation::Swap(swap) => self.apply_swap(*swap),
             Mutation::Registry(change) => self.apply_registry(change),
             Mutation::Signal(Signal::Author(author)) => self.author = *author,
@@ -167,6 +162,19 @@ impl View<'_> {
     pub(super) fn keep(&mut self, mutation: Mutation) {
         self.log_bytes += mutation.size();
         self.mutations.push(mutation);
+    }
+
+    /// Only the first clear of a database visits all open keys. A later one visits the keys written since.
+    fn apply_clear(&mut self, database: Database) {
+        if std::mem::replace(&mut self.cleared[database.index()], true) {
+            for key in self.rewritten.remove(&self.stored_database(database)).unwrap_or_default() {
+                opened(&mut self.keys, &key.in_database(database)).written = Some(Written::ABSENT);
+            }
+        } else {
+            let keys = self.keys.iter_mut().filter(|(key, _)| key.database() == database);
+            keys.for_each(|(_, opened)| opened.written = Some(Written::ABSENT));
+        }
+        self.space.clear(database);
     }
 
     fn apply_command(&mut self, command: &Command) {
@@ -230,6 +238,9 @@ impl View<'_> {
 
     /// Changes an open key, and keeps the totals up to date.
     pub(super) fn write<T>(&mut self, key: &Key, change: impl FnOnce(&mut Written) -> T) -> T {
+        if self.cleared[key.database().index()] {
+            self.rewritten.entry(self.stored_database(key.database())).or_default().push(key.clone());
+        }
         let opened = opened(&mut self.keys, key);
         opened.apply_pending();
         let (old, entry) = match opened.written.take() {

@@ -11,5 +11,6 @@ mod limit;
 mod long_values;
 mod probe;
 mod release;
+mod repeats;
 mod resize;
 mod watch;

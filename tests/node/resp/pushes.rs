@@ -1,7 +1,7 @@
 //! Subscribers and tracking clients of one node: their limits, and the pushes that no command causes.
 
 use crate::harness::eventually;
-use crate::harness::layout::{alone, layouts};
+use crate::harness::layout::{Layout, alone, layouts};
 use crate::harness::link::Link;
 
 /// Goal: a subscriber that does not read is closed, and costs the others no message.
@@ -21,6 +21,20 @@ fn a_slow_subscriber_is_disconnected() {
     eventually("it is not counted", || (publisher.call("PUBSUB NUMSUB c") == "[c 1]").then_some(()));
     assert_eq!(node.metric("kvorum_slow_subscribers_total"), 1.0);
     node.wait_for_gauge("kvorum_subscribers", 1.0);
+}
+
+/// Goal: a transaction costs a tracking client one push for each key and one for its flushes, however often it repeats them.
+#[test]
+fn a_transaction_repeats_no_invalidation() {
+    for mut node in layouts(&[]).except(Layout::Shards, "a transaction cannot flush two shards") {
+        let [mut writer, mut cache] = [(); 2].map(|()| Link::to_node(&mut node));
+        cache.call("HELLO 3");
+        cache.check(&[("CLIENT TRACKING ON BCAST", "OK")]);
+        writer.calls(&[&["MULTI"][..], &["SET a 1", "FLUSHDB"].repeat(300), &["EXEC"]].concat());
+        writer.check(&[("SET b 1", "OK")]);
+        let pushes = [(); 3].map(|()| cache.text());
+        assert_eq!(pushes, [">[invalidate [a]]", ">[invalidate nil]", ">[invalidate [b]]"]);
+    }
 }
 
 /// Goal: expiry, eviction and writes over HTTP notify and invalidate too, also while the client is blocked.

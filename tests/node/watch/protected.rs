@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use super::support::{SMALL_BUFFER, position, put, run, send, set_all};
 use crate::harness::Node;
 use crate::harness::layout::{alone, layouts};
+use crate::harness::link::Link;
 
 fn rule(node: &Node, class: &str, prefix: &str) {
     send(node, "PUT", "/v1/eviction/rules", &json!({ "class": class, "prefix": prefix }));
@@ -115,6 +116,53 @@ fn a_lane_has_all_changes_or_none() {
 
     rule(&node, "none", "cfg:tmp:");
     assert_eq!(count("cfg:", &start), None);
+}
+
+/// Goal: each rule's watch gets the flushes between its own changes, in order, from the one copy that all rules share. That also
+/// holds after a clean restart.
+#[test]
+fn all_rules_share_the_flushes() {
+    let (directory, mut node) = alone(&[SMALL_BUFFER]);
+    rule(&node, "never", "cfg:");
+    rule(&node, "last", "jobs:");
+    let start = position(&node);
+    Link::to_node(&mut node).calls(&["SET cfg:a 1", "SET jobs:a 1"]);
+    Link::to_node(&mut node).calls(&[
+        "MULTI",
+        "SET jobs:b 1",
+        "FLUSHDB",
+        "SET page 1",
+        "SET cfg:b 1",
+        "EXEC",
+    ]);
+    run(&node, 1, json!(["FLUSHDB"]));
+    set_all(&node, &["cfg:c"]);
+    overflow(&node, "page:");
+    let check = |node: &Node| {
+        let keys = |prefix| {
+            let all = changes(node, prefix, &start).expect("the lanes have them");
+            Vec::from_iter(all.iter().map(|(change, _)| change["key"].as_str().unwrap_or("clear"))).join(" ")
+        };
+        assert_eq!(["cfg:", "jobs:"].map(keys), ["cfg:a clear cfg:b cfg:c", "jobs:a jobs:b clear"]);
+    };
+    check(&node);
+    assert_eq!(node.send("POST", "/v1/admin/compact", &[], b"").status, 200);
+    node.terminate();
+    check(&Node::start_with(directory.path(), &[SMALL_BUFFER]));
+}
+
+/// Goal: a watch never gets a put without the value that it has asked for, and the renewals of other keys leave a rule its values.
+#[test]
+fn a_watch_gets_each_value_or_410() {
+    let (_directory, mut node) = alone(&[SMALL_BUFFER]);
+    rule(&node, "never", "cfg:");
+    put(&node, "page", &[b'x'; 1_900]);
+    let start = position(&node);
+    let script = "for n = 1, 200 do redis.call('EXPIRE', 'page', 1000 + n) end redis.call('MSET', 'cfg:a', 'a', 'late', 'b')";
+    Link::to_node(&mut node).eval(script, "0");
+    assert_eq!(changes(&node, "late", &start), None);
+    assert_eq!(node.get(&format!("/v1/changes?prefix=late&after={start}")).json()["items"][0]["key"], "late");
+    assert_eq!(changes(&node, "cfg:", &start).expect("its change")[0].0["value"], "a");
 }
 
 /// Goal: a lane has the removal of a key that has not got the class of a new rule yet.

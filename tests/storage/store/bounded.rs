@@ -48,17 +48,21 @@ fn flushall_lists_no_keys_and_hands_the_memory_away() {
         fixture.run_all(Mode::Each, (0..1_000).map(|m| set(&format!("{n}/{m}"), 1)).collect());
     }
     assert_eq!(fixture.run(Command::Clear), Outcome::Cleared { keys: 10_000 });
-    assert_eq!((fixture.effects.removals().len(), fixture.effects.garbage.len()), (1, 1));
+    assert_eq!((fixture.effects.removals().count(), fixture.effects.garbage.len()), (1, 1));
 }
 
-/// Goal: large values that are overwritten, deleted or evicted are not freed under the lock.
+/// Goal: large values of earlier entries that are overwritten, deleted or evicted are not freed under the lock.
 #[test]
 fn large_values_are_freed_elsewhere() {
     let mut fixture = Fixture::new(Settings { max_bytes: 300_000, ..Settings::default() });
     fixture.run(set("a", 100_000));
+    fixture.at(1);
     fixture.run(set("a", 100_001));
     assert_eq!(fixture.effects.garbage.len(), 1);
+    fixture.run(set("a", 100_002));
+    assert_eq!(fixture.effects.garbage.len(), 0, "an entry frees its own strings at once");
     fixture.run(set("b", 150_000));
+    fixture.at(2);
     fixture.run(set("c", 150_000 - 300));
     assert_eq!((fixture.effects.changes.evicted, fixture.effects.garbage.len()), (1, 1));
 }

@@ -1,15 +1,17 @@
 //! [`Lanes`]: a second copy of the events of protected keys, which the traffic of other keys cannot displace.
 //!
-//! Each eviction rule `never` or `last` for a prefix or a database has a lane. The lane has the events of the keys that
-//! this rule decides, and the flushes and swaps of its databases. All lanes share one size, and the largest gives way.
+//! Each eviction rule `never` or `last` for a prefix or a database has a lane, with the events of the keys that this rule
+//! decides. A flush or a swap concerns every rule, so its entry goes once to a common lane instead, with all its protected
+//! events. All lanes share one size, and the largest gives way.
 //!
-//! Invariant: from its floor on, a lane has every such event, with the ordinal that it has in the ring.
+//! Invariant: from their floors on, a rule's lane and the common lane together have every such event, with the ordinal that it
+//! has in the ring. No entry is in both.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BinaryHeap, VecDeque};
 use std::sync::Arc;
 
 use crate::model::{Cause, Class, Database, EvictionRules, KeyScope, RuleTarget};
-use crate::store::Events;
+use crate::store::{Events, Header};
 
 /// Memory of an entry beside its events: its place in the ring or a lane, and the headers of its allocations.
 const ENTRY_OVERHEAD_BYTES: usize = 128;
@@ -18,18 +20,24 @@ const ENTRY_OVERHEAD_BYTES: usize = 128;
 pub(super) struct Lanes {
     rules: EvictionRules,
     lanes: BTreeMap<KeyScope, Lane>,
+    common: Lane,
+    /// The databases that have a lane.
+    databases: [bool; Database::COUNT],
     /// Whether the store may have marked the next events by other rules than these.
     has_new_rules: bool,
     bytes: u64,
 }
 
 #[derive(Default)]
-pub(super) struct Lane {
+struct Lane {
     entries: VecDeque<(u64, Arc<Events>)>,
     /// The first index from which no event is missing.
     floor: u64,
     bytes: u64,
 }
+
+/// The events of one rule.
+pub(super) struct RuleEvents<'a>([&'a Lane; 2]);
 
 /// A lane up to some index, for the next start.
 pub(crate) struct SavedLane {
@@ -39,9 +47,37 @@ pub(crate) struct SavedLane {
 }
 
 impl Lane {
+    /// The entries from `index` on.
+    fn since(&self, index: u64) -> impl DoubleEndedIterator<Item = &(u64, Arc<Events>)> {
+        self.entries.range(self.entries.partition_point(|(found, _)| *found < index)..)
+    }
+
+    /// Returns the bytes that it has gained.
+    fn push(&mut self, index: u64, events: Events) -> u64 {
+        // The memento could not tell such an event from one that never had a value.
+        if events.headers().iter().any(Header::lacks_value) {
+            self.floor = index + 1;
+            return 0;
+        }
+        let bytes = cost(&events);
+        self.bytes += bytes;
+        self.entries.push_back((index, Arc::new(events)));
+        bytes
+    }
+
+    /// Removes the oldest entry.
+    fn pop(&mut self) -> Option<Arc<Events>> {
+        let (oldest, events) = self.entries.pop_front()?;
+        self.floor = self.floor.max(oldest + 1);
+        self.bytes -= cost(&events);
+        Some(events)
+    }
+}
+
+impl<'a> RuleEvents<'a> {
     /// The first entry from `index` on.
-    pub(super) fn seek(&self, index: u64) -> Option<&(u64, Arc<Events>)> {
-        self.entries.get(self.entries.partition_point(|(found, _)| *found < index))
+    pub(super) fn seek(&self, index: u64) -> Option<&'a (u64, Arc<Events>)> {
+        self.0.into_iter().filter_map(|lane| lane.since(index).next()).min_by_key(|(found, _)| *found)
     }
 }
 
@@ -61,19 +97,34 @@ impl Lanes {
             let kept = old.remove(&scope).filter(|_| !removed.iter().any(|gone| gone.is_within(&scope)));
             self.lanes.insert(scope, kept.unwrap_or(Lane { floor: index, ..Lane::default() }));
         }
-        self.bytes = self.lanes.values().map(|lane| lane.bytes).sum();
+        if self.lanes.is_empty() {
+            self.common = Lane::default();
+        }
+        self.databases =
+            Database::EACH.map(|database| self.lanes.keys().any(|scope| scope.has_database(database)));
+        self.bytes = self.lanes.values().map(|lane| lane.bytes).sum::<u64>() + self.common.bytes;
         self.rules = rules.clone();
         self.has_new_rules = true;
     }
 
-    /// The lanes that reach back to the entry at `index`, without the later entries.
-    pub(super) fn save(&self, index: u64) -> Vec<SavedLane> {
-        let save = |(scope, lane): (&KeyScope, &Lane)| SavedLane {
-            scope: scope.clone(),
-            floor: lane.floor,
-            entries: lane.entries.iter().take_while(|(found, _)| *found <= index).cloned().collect(),
+    /// The lanes that reach back to the entry at `index`, without the later entries. Each gets a copy of the newest entries of
+    /// the common lane, and these copies together take at most `max_bytes`.
+    pub(super) fn save(&self, index: u64, max_bytes: u64) -> Vec<SavedLane> {
+        let is_saved = |(found, _): &&(u64, Arc<Events>)| *found <= index;
+        let mut bytes = 0;
+        let left_out = self.common.entries.iter().filter(is_saved).rfind(|(_, events)| {
+            bytes += cost(events) * self.lanes.len() as u64;
+            bytes > max_bytes
+        });
+        let common_floor = left_out.map_or(0, |(found, _)| found + 1).max(self.common.floor);
+        let save = |(scope, lane): (&KeyScope, &Lane)| {
+            let floor = lane.floor.max(common_floor);
+            let both = lane.since(floor).chain(self.common.since(floor));
+            let mut entries: Vec<_> = both.filter(is_saved).cloned().collect();
+            entries.sort_by_key(|(found, _)| *found);
+            SavedLane { scope: scope.clone(), floor, entries }
         };
-        self.lanes.iter().filter(|(_, lane)| lane.floor <= index).map(save).collect()
+        self.lanes.iter().map(save).filter(|saved| saved.floor <= index).collect()
     }
 
     /// Gives the empty lanes their past. It must end where they begin.
@@ -87,9 +138,25 @@ impl Lanes {
         self.trim(max_bytes, &mut Vec::new());
     }
 
-    /// The lane that has all events from `index` on of the keys with a prefix.
-    pub(super) fn covering(&self, database: Database, prefix: &[u8], index: u64) -> Option<&Lane> {
-        self.lanes.get(self.rules.sole_scope(database, prefix)?).filter(|lane| lane.floor <= index)
+    /// The lanes that have all events from `index` on of the keys with a prefix.
+    pub(super) fn covering(&self, database: Database, prefix: &[u8], index: u64) -> Option<RuleEvents<'_>> {
+        let lanes = [self.lanes.get(self.rules.sole_scope(database, prefix)?)?, &self.common];
+        lanes.iter().all(|lane| lane.floor <= index).then_some(RuleEvents(lanes))
+    }
+
+    /// The entries from `index` on of all lanes with keys of a prefix. `None` if one is missing, or if the lanes follow other
+    /// rules than these.
+    pub(super) fn protected_since(
+        &self,
+        rules: &EvictionRules,
+        database: Database,
+        prefix: &[u8],
+        index: u64,
+    ) -> Option<Vec<(u64, Arc<Events>)>> {
+        let lanes = rules.protecting(database, prefix).map(|scope| self.lanes.get(scope));
+        let lanes: Vec<&Lane> = lanes.chain([Some(&self.common)]).collect::<Option<_>>()?;
+        let is_whole = self.rules == *rules && lanes.iter().all(|lane| lane.floor <= index);
+        is_whole.then(|| lanes.iter().flat_map(|lane| lane.since(index)).cloned().collect())
     }
 
     /// Copies the protected events of an entry. Moves the entries that exceed `max_bytes` to `dropped`.
@@ -107,44 +174,48 @@ impl Lanes {
         } else {
             events.maybe_protected()
         };
-        if candidates.is_empty() {
+        if candidates.is_empty() || self.lanes.is_empty() {
             return;
         }
-        for (scope, ordinals) in self.sort(events, candidates) {
-            let Some(lane) = self.lanes.get_mut(&scope) else { continue };
-            let copy = events.select(ordinals);
-            lane.bytes += cost(&copy);
-            self.bytes += cost(&copy);
-            lane.entries.push_back((index, Arc::new(copy)));
+        let mut flushes = Vec::new();
+        let mut by_scope = BTreeMap::<&KeyScope, Vec<usize>>::new();
+        for &ordinal in candidates {
+            let header = &events.headers()[ordinal];
+            if header.cause == Cause::Clear {
+                flushes.extend(self.databases[header.database.index()].then_some(ordinal));
+            } else if let Some(scope) = self.rules.scope(header.database, events.key(header)) {
+                by_scope.entry(scope).or_default().push(ordinal);
+            }
+        }
+        by_scope.retain(|scope, _| self.lanes.contains_key(*scope));
+        let ends = events.transaction_ends();
+        if flushes.is_empty() {
+            for (scope, ordinals) in by_scope {
+                let Some(lane) = self.lanes.get_mut(scope) else { continue };
+                self.bytes += lane.push(index, events.select(ordinals, &ends));
+            }
+        } else {
+            let mut ordinals: Vec<_> = by_scope.into_values().flatten().chain(flushes).collect();
+            ordinals.sort_unstable();
+            self.bytes += self.common.push(index, events.select(ordinals, &ends));
         }
         self.trim(max_bytes, dropped);
     }
 
     fn trim(&mut self, max_bytes: u64, dropped: &mut Vec<Arc<Events>>) {
+        if self.bytes <= max_bytes {
+            return;
+        }
+        let mut lanes: Vec<_> = self.lanes.values_mut().chain([&mut self.common]).collect();
+        let mut sizes: BinaryHeap<_> = lanes.iter().enumerate().map(|(at, lane)| (lane.bytes, at)).collect();
         while self.bytes > max_bytes
-            && let Some(largest) = self.lanes.values_mut().max_by_key(|lane| lane.bytes)
-            && let Some((oldest, events)) = largest.entries.pop_front()
+            && let Some((_, largest)) = sizes.pop()
+            && let Some(events) = lanes[largest].pop()
         {
-            largest.floor = oldest + 1;
-            largest.bytes -= cost(&events);
             self.bytes -= cost(&events);
+            sizes.push((lanes[largest].bytes, largest));
             dropped.push(events);
         }
-    }
-
-    /// The ordinals of these events by the scope of their rule.
-    fn sort(&self, events: &Events, ordinals: &[usize]) -> Vec<(KeyScope, Vec<usize>)> {
-        let mut sorted = BTreeMap::<&KeyScope, Vec<usize>>::new();
-        for &ordinal in ordinals {
-            let header = &events.headers()[ordinal];
-            let add = |scope| sorted.entry(scope).or_default().push(ordinal);
-            if header.cause == Cause::Clear {
-                self.lanes.keys().filter(|scope| scope.has_database(header.database)).for_each(add);
-            } else {
-                self.rules.scope(header.database, events.key(header)).into_iter().for_each(add);
-            }
-        }
-        sorted.into_iter().map(|(scope, ordinals)| (scope.clone(), ordinals)).collect()
     }
 }
 

@@ -32,7 +32,7 @@ pub(super) struct Ring {
     /// The index after the last applied entry.
     pub(super) end: u64,
     pub(super) parked: Parked,
-    lanes: Lanes,
+    pub(super) lanes: Lanes,
     /// The hash of the rules that the lanes follow.
     rules_hash: u64,
     bytes: u64,
@@ -124,6 +124,11 @@ impl Feed {
         ring.max_unread_bytes = ring.max_unread_bytes.and(Some(max_unread_bytes));
     }
 
+    /// The size of the ring.
+    pub(crate) fn max_bytes(&self) -> u64 {
+        self.0.lock().max_bytes
+    }
+
     /// The memory of the events in the ring and in the lanes.
     pub(crate) fn bytes(&self) -> u64 {
         let ring = self.0.lock();
@@ -141,7 +146,8 @@ impl Feed {
 
     /// See [`Lanes::save`].
     pub(crate) fn save_lanes(&self, index: u64) -> Vec<SavedLane> {
-        self.0.lock().lanes.save(index)
+        let ring = self.0.lock();
+        ring.lanes.save(index, ring.max_bytes)
     }
 
     /// See [`Lanes::recall`].

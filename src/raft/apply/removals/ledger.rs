@@ -88,7 +88,7 @@ impl Drop for TrackedKey {
 pub(crate) struct Noted {
     removals: usize,
     garbage: usize,
-    cleared: u64,
+    unlisted_keys: u64,
 }
 
 impl Removals {
@@ -127,27 +127,21 @@ impl Removals {
             return;
         }
         let (index, at) = (effects.position(), store.now());
-        let cleared = effects.changes.cleared - noted.cleared;
-        let garbage = effects.garbage.iter().skip(noted.garbage);
-        if cleared > 0 {
-            let mut state = self.state.lock();
-            state.begin_flush(index, cleared);
-            for (_, author) in garbage.clone().filter_map(Garbage::clear) {
+        let mut state = self.state.lock();
+        if effects.unlisted_keys > noted.unlisted_keys {
+            state.begin_flush(index, effects.unlisted_keys - noted.unlisted_keys);
+            for (_, author) in effects.garbage.iter().skip(noted.garbage).filter_map(Garbage::clear) {
                 state.authors.enter(author, store.accounts());
             }
         }
-        garbage
-            .filter(|garbage| garbage.is_small())
-            .for_each(|garbage| self.note_cleared(garbage, index, at));
-        let mut state = self.state.lock();
-        let circumstances = effects.circumstances_after(noted.removals);
         noted.removals += removals.len();
-        (noted.garbage, noted.cleared) = (effects.garbage.len(), effects.changes.cleared);
+        noted.garbage = effects.garbage.len();
+        noted.unlisted_keys = effects.unlisted_keys;
         for (removal, Circumstances { database, class, author }) in
-            removals.zip(circumstances).filter(|(removal, _)| !removal.key.is_empty())
+            removals.filter(|(removal, _)| !removal.key.is_empty())
         {
-            let is_deleted = removal.reason == Reason::Deleted;
-            let author = is_deleted.then(|| state.authors.enter(author, store.accounts())).flatten();
+            let has_author = matches!(removal.reason, Reason::Deleted | Reason::Cleared);
+            let author = has_author.then(|| state.authors.enter(author, store.accounts())).flatten();
             let hash = self.hash(database, removal.key);
             state.table.put(Record {
                 hash,
@@ -160,8 +154,7 @@ impl Removals {
         }
     }
 
-    /// Notes the keys that the FLUSHALL at `index` removed. The time grows with their number, so
-    /// [`Removals::note`] calls this only for small garbage.
+    /// Notes the keys of a keyspace that the flush at `index` has replaced. The time grows with their number.
     pub(crate) fn note_cleared(&self, garbage: &Garbage, index: u64, at: Timestamp) {
         let mut hashes = Vec::new();
         let Some((database, author)) = garbage.clear() else { return };

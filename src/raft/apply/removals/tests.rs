@@ -127,7 +127,7 @@ fn an_older_reason_is_not_told_until_all_keys_of_a_flushall_are_noted() {
     carry_out(&removals, &mut store, 6, (0..5_000).map(set).collect());
     assert_eq!(removals.find(&key(1)), Some(gone(Reason::Expired, 5)));
     let effects = carry_out(&removals, &mut store, 7, vec![Command::Clear]);
-    assert!(effects.garbage.iter().all(|garbage| !garbage.is_small()), "it is noted later");
+    assert_eq!(effects.garbage.len(), 1, "it is noted later");
     assert_eq!(removals.find(&key(1)), None, "unknown, and not expired");
     push(&removals, 2, gone(Reason::Deleted, 8));
     assert_eq!(removals.find(&key(2)), Some(gone(Reason::Deleted, 8)), "what came later is certain");
