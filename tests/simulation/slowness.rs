@@ -384,7 +384,7 @@ fn a_former_leader_with_a_hung_disk_is_not_silent() {
     });
 }
 
-/// Goal: heartbeats do not pause for the handshake with a new secret, which takes longer than an election timeout.
+/// Goal: neither heartbeats nor reads wait for the handshake with a new secret, which takes several round trips.
 #[test]
 fn a_rotation_on_slow_links_causes_no_election() {
     with_each(&[SLOW_LINKS], async |cluster, _| {
@@ -404,6 +404,19 @@ fn a_rotation_on_slow_links_causes_no_election() {
         };
         cluster.under_load(None, rotation).await;
         assert_eq!(cluster.term(), term);
+
+        // A read at a follower takes one round trip to the leader, also while the stream of requests is replaced.
+        let follower = (cluster.leader() + 1) % 3;
+        let next = "the third secret of the simulation";
+        for lines in [format!("{new}\n{next}"), format!("{next}\n{new}")] {
+            cluster.hosts.iter().for_each(|host| host.write_secrets(&lines));
+            for _ in 0..20 {
+                let started = Instant::now();
+                assert_eq!(cluster.call(follower, "GET absent").await, Reply::Null);
+                let time = started.elapsed();
+                assert!(time < Duration::from_millis(2 * SLOW_LINKS.round_trip_ms), "{time:?}");
+            }
+        }
     });
 }
 
