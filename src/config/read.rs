@@ -170,7 +170,8 @@ pub(super) fn max_level(value: &Value) -> Read<Level> {
     match u16::try_from(number(value, ..)?).ok().map(Level).filter(|level| *level <= Level::LATEST) {
         Some(Level(0)) => Ok(Level::LATEST),
         Some(level) if level < Level::FLOOR => Err(format!(
-            "this version needs feature level {} or higher: remove the setting on all members",
+            "this version needs feature level {} or higher: remove the setting on all nodes of all shards, and restart \
+             those that still run the previous release",
             Level::FLOOR
         )),
         Some(level) => Ok(level),

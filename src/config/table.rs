@@ -229,7 +229,7 @@ table! {
         /// Transfer leadership to a voter with a fast disk after the leader's disk has been slow for this long; 0
         /// disables it
         hand_over_after_s: Option<Duration> = "60", seconds_or_off;
-        /// Maximum feature level that this node supports, at least 9; 0 for the highest of this version
+        /// Maximum feature level that this node supports, at least 10; 0 for the highest of this version
         max_level: Level = "0", max_level;
         /// Raise the feature level after all members have supported a higher one for this long; 0 leaves it to
         /// `kvorum cluster level raise`

@@ -33,14 +33,16 @@ impl Level {
     /// Adds the patterns of Redis's ACL rules, checks of a value, and the raise of a shard's revision. Members no longer
     /// send the secret.
     pub const ACCESS: Level = Level(10);
+    /// Adds the epochs of a store that has lost writes, and the clock's offset in backups.
+    pub const EPOCHS: Level = Level(11);
 
     /// The lowest level at which a node takes writes: that of the previous release. A node raises older data to it.
-    pub const FLOOR: Level = Level::LONG_KEYS;
+    pub const FLOOR: Level = Level::ACCESS;
     /// This binary's highest level.
-    pub const LATEST: Level = Level::ACCESS;
+    pub const LATEST: Level = Level::EPOCHS;
 
     /// The log message for a raise to the floor.
-    pub(crate) const RAISED_TO_FLOOR: &str = "the data was raised to the feature level of version 0.6: version 0.5 and \
+    pub(crate) const RAISED_TO_FLOOR: &str = "the data was raised to the feature level of version 0.7: version 0.6 and \
                                               earlier can no longer open it, so the way back to them needs a backup";
 
     /// The longest key that data of this level can have.

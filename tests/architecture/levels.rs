@@ -15,7 +15,17 @@ pub(crate) fn check(project: &Project) -> Vec<Violation> {
         if is_reader || project.is_test_file(file) {
             continue;
         }
-        let names = ["FIRST", "VOTERS", "ACCOUNTS", "TYPES", "TAGS", "CLASSES", "CEILING", "LONG_VALUES"];
+        let names = [
+            "FIRST",
+            "VOTERS",
+            "ACCOUNTS",
+            "TYPES",
+            "TAGS",
+            "CLASSES",
+            "CEILING",
+            "LONG_VALUES",
+            "LONG_KEYS",
+        ];
         for pattern in names.map(|name| vec!["Level", "::", name]).into_iter().chain([vec!["Feature", "::"]])
         {
             for at in source.find(&pattern).filter(|at| !source.is_test(*at)) {

@@ -70,9 +70,10 @@ fn a_new_shard_needs_the_level_of_the_others() {
     let rejection =
         |n: usize| rig::try_add(&second, &places[n]).problem(409, "conflict")["detail"].to_string();
     rig::add(&first, &places[1]);
-    assert!(rejection(2).contains("cluster.max_level = 9"));
+    assert!(rejection(2).contains(&format!("cluster.max_level = {}", Level::FLOOR)));
     raise_level(&first);
-    assert!(rejection(3).contains("at feature level 9, and this cluster at 10"));
+    let levels = format!("at feature level {}, and this cluster at {}", Level::FLOOR, Level::LATEST);
+    assert!(rejection(3).contains(&levels));
     assert_eq!(rig::add(&second, &places[2])["shard"], 2);
 }
 

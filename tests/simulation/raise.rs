@@ -64,7 +64,7 @@ async fn count(host: Arc<Host>, stop: CancellationToken) -> (u64, u64) {
 #[test]
 fn crashes_around_the_raise_lose_nothing() {
     for seed in 0..crate::seed_count(SEEDS) {
-        let level = 1 + seed % 8;
+        let level = 1 + seed % u64::from(Level::FLOOR.0 - 1);
         let (fixture, folder) = Fixture::cluster("members-fad60e6c", &format!("level-{level}"));
         in_simulated_time(seed, |world, mut random| async move {
             let image = |n: usize| disk_with_copy(&folder.join(n.to_string()));

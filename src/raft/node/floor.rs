@@ -2,7 +2,7 @@
 //!
 //! A leader of this version raises the level before it takes any write (`leadership`). It asks nobody, because its election
 //! was the check: every message names at least the floor, and a member that does not support it rejects them all. A leader of
-//! the previous release raises only on request, and only if all members support the level. So a follower asks it.
+//! the previous release raises only on request, and only if all nodes of all shards support the level. So a follower asks it.
 //!
 //! Until then the follower replicates, votes and reads. It is not ready, and its writes wait.
 
@@ -74,7 +74,6 @@ impl Group {
     }
 }
 
-/// The request uses a framed stream, and so proves that those pass before all members depend on them.
 async fn request_raise(leader: u64, handle: &PeerHandle) -> Result<(), ClusterError> {
     let task = Some(AdminTask::Raise(Level::FLOOR.0.into()));
     let request = PeerRequest::AdminRequest(AdminRequest { task, left_ms: RAISE_TIMEOUT.as_millis() as u64 });
@@ -82,10 +81,8 @@ async fn request_raise(leader: u64, handle: &PeerHandle) -> Result<(), ClusterEr
         Ok(PeerResponse::AdminReply(reply)) => admin_outcome(reply).map(drop),
         Ok(_) => Err(ClusterError::Unknown("unexpected response from the leader".into())),
         Err(CallError::Refused(Rejection::Level)) => Err(ClusterError::Refused(format!(
-            "member {leader}, the leader, does not support it: run version 0.6 there, and remove cluster.max_level"
+            "member {leader}, the leader, does not support it: run version 0.7 there, without cluster.max_level"
         ))),
-        Err(error) => Err(ClusterError::Unreachable(format!(
-            "member {leader}, the leader, must run version 0.6 and be reachable over plain TCP: {error}"
-        ))),
+        Err(error) => Err(ClusterError::Unreachable(format!("member {leader}, the leader: {error}"))),
     }
 }

@@ -224,6 +224,7 @@ impl Guard {
 mod tests {
     use super::*;
 
+    const FLOOR: u16 = Level::FLOOR.0;
     const ME: LocalIdentity =
         LocalIdentity { cluster: 7, group: GroupId(0), node: 1, incarnation: 11, boot: 111 };
     const PEER: LocalIdentity =
@@ -241,37 +242,41 @@ mod tests {
     async fn what_is_not_meant_for_this_node_or_not_of_a_member_is_refused() {
         let guard = guard();
         let good = PEER.to(1, 11, 1);
-        assert_eq!(guard.check(&good, 9), Ok(()));
+        assert_eq!(guard.check(&good, FLOOR), Ok(()));
         let other = LocalIdentity { cluster: 8, ..PEER };
-        assert_eq!(guard.check(&other.to(1, 11, 1), 9), Err(Rejection::Cluster));
-        assert_eq!(guard.check(&PEER.to(3, 11, 1), 9), Err(Rejection::Receiver));
-        assert_eq!(guard.check(&PEER.to(1, 12, 1), 9), Err(Rejection::Receiver), "who was here before");
-        assert_eq!(guard.check(&PEER.to(1, 11, 10), 9), Err(Rejection::Level));
-        assert_eq!(guard.check(&good, 8), Err(Rejection::Level), "every envelope names the floor");
+        assert_eq!(guard.check(&other.to(1, 11, 1), FLOOR), Err(Rejection::Cluster));
+        assert_eq!(guard.check(&PEER.to(3, 11, 1), FLOOR), Err(Rejection::Receiver));
+        assert_eq!(guard.check(&PEER.to(1, 12, 1), FLOOR), Err(Rejection::Receiver), "who was here before");
+        assert_eq!(guard.check(&PEER.to(1, 11, FLOOR + 1), FLOOR), Err(Rejection::Level));
+        assert_eq!(guard.check(&good, FLOOR - 1), Err(Rejection::Level), "every envelope names the floor");
         let elsewhere = LocalIdentity { group: GroupId(1), ..PEER };
-        assert_eq!(guard.check(&elsewhere.to(1, 11, 1), 9), Err(Rejection::Group));
+        assert_eq!(guard.check(&elsewhere.to(1, 11, 1), FLOOR), Err(Rejection::Group));
         let wiped = LocalIdentity { incarnation: 23, ..PEER };
-        assert_eq!(guard.check(&wiped.to(1, 11, 1), 9), Err(Rejection::Sender));
+        assert_eq!(guard.check(&wiped.to(1, 11, 1), FLOOR), Err(Rejection::Sender));
         let unknown = LocalIdentity { node: 9, incarnation: 99, ..PEER };
-        assert_eq!(guard.check(&unknown.to(1, 11, 1), 9), Ok(()), "its admission may not have been read yet");
+        assert_eq!(
+            guard.check(&unknown.to(1, 11, 1), FLOOR),
+            Ok(()),
+            "its admission may not have been read yet"
+        );
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_removed_member_is_refused_for_good() {
         let guard = guard();
         guard.learn([(1, Member { incarnation: 11, ..Member::default() })].iter().map(|(id, m)| (id, m)));
-        assert_eq!(guard.check(&PEER.to(1, 11, 1), 9), Err(Rejection::Removed));
+        assert_eq!(guard.check(&PEER.to(1, 11, 1), FLOOR), Err(Rejection::Removed));
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_second_process_of_a_member_is_refused_while_the_first_is_heard() {
         let guard = guard();
-        assert_eq!(guard.check(&PEER.to(1, 11, 1), 9), Ok(()));
+        assert_eq!(guard.check(&PEER.to(1, 11, 1), FLOOR), Ok(()));
         let copy = LocalIdentity { boot: 333, ..PEER };
-        assert_eq!(guard.check(&copy.to(1, 11, 1), 9), Err(Rejection::Copy));
+        assert_eq!(guard.check(&copy.to(1, 11, 1), FLOOR), Err(Rejection::Copy));
         tokio::time::advance(Duration::from_millis(499)).await;
-        assert_eq!(guard.check(&copy.to(1, 11, 1), 9), Err(Rejection::Copy));
+        assert_eq!(guard.check(&copy.to(1, 11, 1), FLOOR), Err(Rejection::Copy));
         tokio::time::advance(Duration::from_millis(2)).await;
-        assert_eq!(guard.check(&copy.to(1, 11, 1), 9), Ok(()), "a restart");
+        assert_eq!(guard.check(&copy.to(1, 11, 1), FLOOR), Ok(()), "a restart");
     }
 }

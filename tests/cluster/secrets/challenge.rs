@@ -2,6 +2,8 @@
 
 use std::io::{Read, Write};
 
+use kvorum::model::Level;
+
 use super::rig::{
     Caller, OTHER_SECRET, SECRET, accepts, connect, opens_stream, read, start_all, with_secret, write_secrets,
 };
@@ -153,6 +155,6 @@ fn every_kind_of_connection_passes() {
         for key in [LOW, HIGH] {
             link.check(&[(&format!("SET {key} {long}"), "OK"), (&format!("STRLEN {key}"), "18874368")]);
         }
-        assert_eq!(cluster(&learner)["level"], 10);
+        assert_eq!(cluster(&learner)["level"], Level::LATEST.0);
     }
 }

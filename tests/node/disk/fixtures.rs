@@ -67,7 +67,7 @@ const DEPLOYED_ARCHIVES: [&str; 7] = [
 const JSON: [(&str, &str); 1] = [("Content-Type", "application/json")];
 
 /// A part of the log line of the raise.
-const NO_WAY_BACK: &str = "version 0.5 and earlier can no longer open it";
+const NO_WAY_BACK: &str = "version 0.6 and earlier can no longer open it";
 
 const RESP: [(&str, &str); 1] = [("resp.listen", "127.0.0.1:0")];
 
@@ -173,7 +173,7 @@ fn start_shard(data: &Path, peer: &str) -> Node {
 /// older versions can no longer open it.
 #[test]
 fn data_directories_of_every_level_open_and_upgrade() {
-    assert!((1..=Level::LATEST.0).all(|level| ARCHIVES.iter().any(|archive| archive.1 == level)));
+    assert!((1..=Level::FLOOR.0).all(|level| ARCHIVES.iter().any(|archive| archive.1 == level)));
     for (archive, level) in series(ARCHIVES) {
         let fixture = Fixture::unpack(archive);
         for name in ["killed", "stopped"] {
