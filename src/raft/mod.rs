@@ -48,7 +48,7 @@ mod time;
 mod types;
 
 pub(crate) use apply::{Base, Compacted, FeedReader, Gone, Settlement, TrackedKey, Waiter};
-pub(crate) use cluster::{Cluster, Latencies, Latency, MemberStatus, ShardNode};
+pub(crate) use cluster::{Cluster, Latencies, Latency, MemberStatus};
 pub(crate) use config::TlsFiles;
 pub use config::{Config, PeerConfig, SnapshotConfig};
 pub(crate) use datadir::{

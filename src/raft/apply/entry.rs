@@ -53,12 +53,7 @@ fn decode(bytes: &Bytes, max_level: Level) -> Result<(Tags, LogEntry, Option<Rou
     }
 }
 
-/// The highest level that an entry has or raises to. `None` for an entry of raft, and for a part of a staged round.
-pub(crate) fn level_of_entry(bytes: &Bytes) -> Option<Level> {
-    let (_, entry, _) = decode(bytes, Level::LATEST).ok()?;
-    Some(highest_level(&entry))
-}
-
+/// The highest level that an entry has or raises to.
 fn highest_level(entry: &LogEntry) -> Level {
     let commands = entry.transactions.iter().flat_map(|transaction| &transaction.commands);
     let raised = commands.filter_map(|command| match command {

@@ -35,7 +35,6 @@ mod transactions;
 
 pub(crate) use applied_index::Applied;
 pub(crate) use blocked::Waiter;
-pub(crate) use entry::level_of_entry;
 pub(crate) use feed::{Compacted, FeedReader};
 pub(crate) use lru_sample::{LruSample, SAMPLE_SIZE};
 pub(crate) use memento::Memento;

@@ -277,8 +277,7 @@ impl Members {
         leader.ok_or_else(|| ClusterError::Unknown("no node has taken over yet".into()))
     }
 
-    /// Raises the level if every member supports it, and no other shard stands in the way. Call this with the change
-    /// lock, which admissions hold too.
+    /// Raises the level if every member supports it. Call this with the change lock, which admissions hold too.
     pub(super) async fn raise(&self, level: Level, deadline: Instant) -> Result<(), ClusterError> {
         let current = self.replica.level();
         if level <= current {
@@ -302,9 +301,6 @@ impl Members {
                 }
                 Some(_) => {}
             }
-        }
-        if current < Level::ACCESS && level >= Level::ACCESS {
-            boxed(self.check_other_shards(deadline)).await?;
         }
         let raised = Transaction { principal: Principal::Node, ..Transaction::single(Command::Raise(level)) };
         match self.leader.batcher.write(Arc::new(raised), Vec::new(), &WriteOptions::until(deadline)).await {

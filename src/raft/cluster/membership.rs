@@ -9,7 +9,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
-use futures_util::future::BoxFuture;
 use openraft::async_runtime::WatchReceiver;
 use openraft::error::{ClientWriteError, RaftError};
 use openraft::vote::RaftLeaderId;
@@ -21,7 +20,7 @@ use super::stop_grants::{StopGrants, StopRequest};
 use super::sync_latency::SyncLatency;
 use crate::boxed::{boxed, try_join_all};
 use crate::member::Member;
-use crate::model::{Level, ShardId};
+use crate::model::Level;
 use crate::raft::ClusterError;
 use crate::raft::apply::{HashComparison, Raft, Replica};
 use crate::raft::config::FOUNDERS_MAX;
@@ -49,13 +48,6 @@ const JOIN_RELAY_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// How long the leader waits for a change of the membership.
 pub(super) const CHANGE_TIMEOUT: Duration = Duration::from_secs(10);
-
-/// The shard of a node, and its address for peers.
-pub(crate) type ShardNode = (ShardId, String);
-
-/// Asks the other shards for their present members, until a deadline. The error names a shard that does not respond.
-pub(crate) type ShardNodesSource =
-    Box<dyn Fn(Instant) -> BoxFuture<'static, Result<Vec<ShardNode>, String>> + Send + Sync>;
 
 /// Settings of the membership.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -112,7 +104,6 @@ pub(crate) struct Members {
     pub(crate) stats_source: OnceLock<StatsSource>,
     pub(crate) probe_handler: OnceLock<ProbeHandler>,
     pub(crate) clients_handler: OnceLock<ClientsHandler>,
-    pub(crate) shard_nodes: OnceLock<ShardNodesSource>,
 }
 
 impl Members {
@@ -147,7 +138,6 @@ impl Members {
             stats_source: OnceLock::new(),
             probe_handler: OnceLock::new(),
             clients_handler: OnceLock::new(),
-            shard_nodes: OnceLock::new(),
         }
     }
 

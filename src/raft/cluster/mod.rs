@@ -14,7 +14,6 @@ pub(crate) mod overview;
 
 mod redis_addresses;
 mod roles;
-mod shard_versions;
 mod stats;
 mod stop_grants;
 mod succession;
@@ -23,6 +22,6 @@ mod sync_latency;
 pub(crate) use admin::{TRANSFER_TIMEOUT, admin_outcome, matched};
 pub(crate) use disks::VoterDisks;
 pub(crate) use latency::{Latencies, Latency, NOT_APPLIED};
-pub(crate) use membership::{Members, MembersConfig, ShardNode, ShardNodesSource, elected_term};
+pub(crate) use membership::{Members, MembersConfig, elected_term};
 pub(crate) use notices::{NO_QUORUM_ADVICE, Notices};
 pub(crate) use overview::{Cluster, MemberStatus};

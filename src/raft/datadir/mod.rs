@@ -3,13 +3,11 @@
 //! ```text
 //! wal/, snapshots/  recovery         a backup          restore
 //! no quorum left    lost_quorum      an earlier state  past
-//! a stopped node    last_state       the last level    level
-//! half an install   install
+//! a stopped node    last_state       half an install   install
 //! ```
 
 mod install;
 mod last_state;
-mod level;
 mod losses;
 mod lost_quorum;
 mod past;
@@ -20,7 +18,6 @@ mod stopped;
 mod time_note;
 
 pub(crate) use last_state::LastState;
-pub(crate) use level::{last_level, logged_level};
 pub(crate) use losses::{Deletion, Flush, Losses};
 pub use lost_quorum::recover;
 pub use past::replay_log;

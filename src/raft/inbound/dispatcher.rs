@@ -15,7 +15,7 @@ use tonic::{Status, Streaming};
 
 use super::shards::{self, ShardHandler};
 use crate::boxed::{boxed, spawn_blocking};
-use crate::model::{ClockOffset, Level, LogEntry, Slot, Timestamp, Touch, Version, codec};
+use crate::model::{ClockOffset, LogEntry, Slot, Timestamp, Touch, Version, codec};
 use crate::raft::apply::{LruSample, Raft, Snapshots};
 use crate::raft::bootstrap::BootstrapState;
 use crate::raft::cluster::{Members, overview};
@@ -26,7 +26,7 @@ use crate::raft::peer::message::{
     self, Envelope, Forward, Forwarded, PeerRequest, PeerResponse, ReadAt, StreamedRequest, StreamedResponse,
     TransactionTrace, bounded_frames, reply_frames, together,
 };
-use crate::raft::peer::{Joiner, Messages, Rejection, SHARD_GROUP, Secret};
+use crate::raft::peer::{Joiner, Messages, Rejection, SHARD_GROUP};
 use crate::raft::proposal::WriteOptions;
 use crate::raft::propose::ForwardedWrite;
 use crate::raft::read::ReadBarrier;
@@ -46,7 +46,6 @@ const HUNG_CORE_TIMEOUT: Duration = Duration::from_millis(300);
 /// Answers the messages of peers.
 pub(crate) struct Dispatcher {
     bootstrap: Arc<BootstrapState>,
-    secret: Arc<Secret>,
     handles: OnceLock<MemberHandles>,
     pub(crate) shards: OnceLock<ShardHandler>,
     pub(in crate::raft) missed_calls: MissedCalls,
@@ -74,9 +73,9 @@ pub(crate) struct MemberHandles {
 }
 
 impl Dispatcher {
-    pub(crate) fn new(bootstrap: Arc<BootstrapState>, secret: Arc<Secret>) -> Dispatcher {
+    pub(crate) fn new(bootstrap: Arc<BootstrapState>) -> Dispatcher {
         let (handles, shards, missed_calls, refused) = Default::default();
-        Dispatcher { bootstrap, secret, handles, shards, missed_calls, refused }
+        Dispatcher { bootstrap, handles, shards, missed_calls, refused }
     }
 
     /// Starts to answer as a member.
@@ -110,13 +109,7 @@ impl Dispatcher {
     fn admit(&self, envelope: &Envelope) -> Result<&MemberHandles, Rejection> {
         let handles = self.member().inspect_err(|_| self.missed_calls.note_member())?;
         handles.roster.guard().check(envelope, handles.roster.max_level().0)?;
-        self.note_level(envelope);
         Ok(handles)
-    }
-
-    /// Notes the level in a message from this node's own cluster.
-    fn note_level(&self, envelope: &Envelope) {
-        self.secret.disclosure.note(Level(u16::try_from(envelope.level).unwrap_or(u16::MAX)));
     }
 
     /// As [`Dispatcher::admit`], for a message that only a leader sends, and only to its members.
@@ -148,8 +141,6 @@ impl Dispatcher {
                 Ok(PeerResponse::Joined(boxed(self.member()?.members.join(join)).await))
             }
             PeerRequest::Invite(invite) => {
-                // The inviting member has admitted this node already.
-                self.note_level(envelope);
                 self.bootstrap.invited(invite.member);
                 Ok(PeerResponse::Received(message::Received {}))
             }

@@ -48,8 +48,7 @@ async fn authenticate<IO: AsyncRead + AsyncWrite + Unpin>(
         dispatcher.count(Rejection::Secret);
     }
     let proof = connection.proof();
-    proof.set_secret(proven.ok()?);
-    (proof.admit(secret, None) && proof.prove()).then_some(())?;
+    (proof.admit(secret, proven.ok()?) && proof.prove()).then_some(())?;
     connection.read_u8().await.ok()
 }
 
@@ -59,9 +58,9 @@ async fn serve(
     dispatcher: Arc<Dispatcher>,
     secret: Arc<Secret>,
 ) -> io::Result<()> {
-    let Opening { method, envelope, secret: sent } = framed.first().await?;
+    let Opening { method, envelope } = framed.first().await?;
     let responses = match method.as_str() {
-        _ if !proof.admit(&secret, sent.as_deref()) => Err(Rejection::Secret),
+        _ if !proof.is_admitted(&secret) => Err(Rejection::Secret),
         _ if !proof.prove() => return Ok(()),
         CONVERSE_PATH => {
             let requests = framed.messages();

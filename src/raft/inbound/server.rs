@@ -1,8 +1,8 @@
 //! The listener for peers: gRPC and framed connections on a port of its own.
 //!
-//! It checks the secret and the envelope before it reads a message. The secret comes from the challenge of the
-//! connection, or from a header. Then it passes the message to the [`Dispatcher`]. It answers from the very start,
-//! before the node has a cluster, because seeds have to find one another.
+//! It checks the challenge of the connection and the envelope before it reads a message. Then it passes the message to
+//! the [`Dispatcher`]. It answers from the very start, before the node has a cluster, because seeds have to find one
+//! another.
 
 use std::convert::Infallible;
 use std::future::Future;
@@ -20,7 +20,7 @@ use tokio::net::TcpListener;
 use tonic::body::Body;
 use tonic::codegen::{Service, http};
 use tonic::metadata::MetadataMap;
-use tonic::server::{ClientStreamingService, Grpc, StreamingService, UnaryService};
+use tonic::server::{ClientStreamingService, Grpc, UnaryService};
 use tonic::{Code, Request, Response, Status, Streaming};
 use tonic_prost::ProstCodec;
 
@@ -29,8 +29,8 @@ use super::framed::divert;
 use crate::raft::peer::message::{self, Envelope};
 use crate::raft::peer::transport::accept;
 use crate::raft::peer::{
-    APPEND_PATH, CALL_PATH, CONVERSE_PATH, ENVELOPE_HEADER, INSTALL_PATH, KEEP_ALIVE_TIMEOUT,
-    MAX_MESSAGE_BYTES, Proof, Rejection, SECRET_HEADER, Secret, UNKNOWN_REQUEST, UnprovenLimit, refused,
+    CALL_PATH, ENVELOPE_HEADER, INSTALL_PATH, KEEP_ALIVE_TIMEOUT, MAX_MESSAGE_BYTES, Proof, Rejection,
+    Secret, UNKNOWN_REQUEST, UnprovenLimit, refused,
 };
 use crate::raft::{Connection, Transport};
 
@@ -135,20 +135,13 @@ struct Peer {
 impl Peer {
     /// Checks the secret of the sender, and returns the envelope.
     fn open(&self, headers: &http::HeaderMap, proof: Option<&Proof>) -> Result<Envelope, Status> {
-        let mut picked = http::HeaderMap::new();
-        for name in [SECRET_HEADER, ENVELOPE_HEADER] {
-            if let Some(value) = headers.get(name) {
-                picked.insert(name, value.clone());
-            }
-        }
-        let metadata = MetadataMap::from_headers(picked);
-        let sent = metadata.get_bin(SECRET_HEADER).and_then(|secret| secret.to_bytes().ok());
-        let Some(proof) = proof.filter(|proof| proof.admit(&self.secret, sent.as_deref())) else {
+        let Some(proof) = proof.filter(|proof| proof.is_admitted(&self.secret)) else {
             return Err(self.refuse(Rejection::Secret));
         };
         if !proof.prove() {
             return Err(Status::resource_exhausted("too many peer connections"));
         }
+        let metadata = MetadataMap::from_headers(headers.clone());
         let envelope = metadata.get_bin(ENVELOPE_HEADER).and_then(|envelope| envelope.to_bytes().ok());
         let envelope = envelope.and_then(|bytes| Envelope::decode(bytes).ok());
         envelope.ok_or_else(|| self.refuse(Rejection::Malformed))
@@ -191,20 +184,6 @@ impl UnaryService<message::Request> for Calls {
     }
 }
 
-struct Appends(Opened);
-
-impl StreamingService<message::Append> for Appends {
-    type Response = message::Appended;
-    type ResponseStream = BoxStream<'static, Result<message::Appended, Status>>;
-    type Future = Answering<Self::ResponseStream>;
-
-    fn call(&mut self, request: Request<Streaming<message::Append>>) -> Self::Future {
-        let Opened { peer, envelope } = &self.0;
-        let answers = peer.done(peer.dispatcher.append(envelope, request.into_inner().boxed()));
-        Box::pin(std::future::ready(answers))
-    }
-}
-
 struct Installs(Opened);
 
 impl ClientStreamingService<message::SnapshotChunk> for Installs {
@@ -219,20 +198,6 @@ impl ClientStreamingService<message::SnapshotChunk> for Installs {
             let installed = installed.map_err(|refusal| peer.refuse(refusal))?;
             installed.map(Response::new).map_err(|error| Status::new(Code::Aborted, error))
         })
-    }
-}
-
-struct Converses(Opened);
-
-impl StreamingService<message::StreamedRequest> for Converses {
-    type Response = message::StreamedResponse;
-    type ResponseStream = BoxStream<'static, Result<message::StreamedResponse, Status>>;
-    type Future = Answering<Self::ResponseStream>;
-
-    fn call(&mut self, request: Request<Streaming<message::StreamedRequest>>) -> Self::Future {
-        let Opened { peer, envelope } = &self.0;
-        let answers = peer.dispatcher.converse(*envelope, request.into_inner().boxed());
-        Box::pin(std::future::ready(Ok(Response::new(answers))))
     }
 }
 
@@ -255,9 +220,7 @@ impl Service<http::Request<Body>> for Peer {
             };
             Ok(match request.uri().path() {
                 CALL_PATH => grpc().unary(Calls(opened), request).await,
-                APPEND_PATH => grpc().streaming(Appends(opened), request).await,
                 INSTALL_PATH => grpc().client_streaming(Installs(opened), request).await,
-                CONVERSE_PATH => grpc().streaming(Converses(opened), request).await,
                 _ => Status::unimplemented("no such method").into_http(),
             })
         })

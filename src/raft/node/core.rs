@@ -14,7 +14,7 @@ use crate::directory::FIRST_NODE;
 use crate::member::Member;
 use crate::raft::apply::{Memento, Raft, Replica, Retention, Snapshots, StateMachine};
 use crate::raft::commit::Committer;
-use crate::raft::datadir::{Recovery, TimeNote, logged_level, noted, noted_offset};
+use crate::raft::datadir::{Recovery, TimeNote, noted, noted_offset};
 use crate::raft::log::{GroupLog, HardState, LogStore};
 use crate::raft::options::off_runtime;
 use crate::raft::outbound::{NetworkFactory, Roster};
@@ -114,14 +114,6 @@ impl Core {
                 openraft::Raft::build(host.identity.node, settings, network, store.clone(), machine).await;
             let raft =
                 raft.map_err(|error| replica.refusal.get().cloned().map_or(core_error(error), died))?;
-            // Raft has replayed the committed entries, and has called nobody yet.
-            let disclosure = &peers.secret.disclosure;
-            disclosure.follow(replica.level_cell());
-            if options.peer.secret_file.is_some()
-                && let Some(level) = logged_level(&log, &replica)?
-            {
-                disclosure.note(level);
-            }
             let roles = RoleChanges::start(raft.server_metrics());
             raft.run();
             Ok(Core {

@@ -16,9 +16,9 @@ use super::handle::Node;
 use super::host::Host;
 use super::peer_setup::PeerSetup;
 use super::start::FAILED_START_TIMEOUT;
-use crate::model::{Level, ShardId};
+use crate::model::ShardId;
 use crate::raft::bootstrap::Formation;
-use crate::raft::datadir::{Beginning, Claimed, Recovered, claim, last_level, recover_node};
+use crate::raft::datadir::{Beginning, Claimed, Recovered, claim, recover_node};
 use crate::raft::founder::await_invitation;
 use crate::raft::options::off_runtime;
 use crate::raft::{Motive, OpenError, Options, Transport};
@@ -97,13 +97,6 @@ async fn form(
         return Ok(await_invitation(&formation, &peers.advertise, &options.obstacle).await.identity);
     }
     let Some(unclean) = &claimed.unclean else { return Ok(formation.run().await?.identity) };
-    if options.peer.secret_file.is_some() {
-        let directory = claimed.directory.clone();
-        let old = unclean.identity;
-        // Files that cannot be read may have had any level.
-        let level = blocking(options, move |_| last_level(&directory, &old)).await.unwrap_or(Level::LATEST);
-        peers.secret.disclosure.note(level);
-    }
     let formed = formation.replace(unclean.identity).await;
     let directory = claimed.directory.clone();
     blocking(options, move |_| directory.adopt_new_identity()).await?;

@@ -41,7 +41,7 @@ impl PeerSetup {
     ) -> Result<PeerSetup, OpenError> {
         let config = &options.peer;
         let secret = Secret::load(&options.disk, config.secret_file.clone()).map_err(OpenError::Secret)?;
-        let secret = Arc::new(secret.with_seeds(config.seeds.clone()));
+        let secret = Arc::new(secret);
         let tls = load_tls(options)?;
         let transport = tls.clone().map(|tls| -> Arc<dyn Transport> { tls }).or(transport);
         let listener = match config.listen {
@@ -54,7 +54,7 @@ impl PeerSetup {
         let bound = listener.as_ref().map(|listener| listener.address().to_string());
         let advertise = config.advertise.clone().or(bound).unwrap_or_default();
         let bootstrap = bootstrap(options, claimed, &advertise)?;
-        let dispatcher = Arc::new(Dispatcher::new(Arc::clone(&bootstrap), Arc::clone(&secret)));
+        let dispatcher = Arc::new(Dispatcher::new(Arc::clone(&bootstrap)));
         let tasks = Tasks::new();
         if let Some(listener) = listener {
             tracing::info!(address = %listener.address(), advertise, "listens to peers");

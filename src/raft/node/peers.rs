@@ -9,7 +9,6 @@ use tokio::time::Instant;
 use super::group::Group;
 use super::handle::Node;
 use crate::model::NodeId;
-use crate::raft::cluster::ShardNodesSource;
 use crate::raft::inbound::ShardHandler;
 use crate::raft::log::sync_wal;
 use crate::raft::peer::message::{
@@ -155,11 +154,6 @@ impl Peers<'_> {
     /// Connections to a node of another shard, with the secret and the certificates of peers.
     pub(crate) fn shard_link(self, address: &str) -> Result<Link, CallError> {
         self.group.leader.roster.link_to(address)
-    }
-
-    /// Sets the source of the nodes of other shards. Only the first call counts.
-    pub(crate) fn set_shard_nodes_source(self, source: ShardNodesSource) {
-        let _ = self.group.members.shard_nodes.set(source);
     }
 
     /// Starts to answer other shards. Only the first call counts.

@@ -15,8 +15,6 @@
 //!   member cannot relay the challenge to another.
 //! * The caller proves first, so a host that only connects gets nothing to test guessed secrets on.
 //!
-//! Version 0.6 takes the greeting for HTTP/2. It sends its settings, whose first byte is 0, and closes the connection.
-//!
 //! The challenge does not protect the bytes that follow. Only TLS keeps out a host on the way between two members.
 
 use std::io;
@@ -53,7 +51,7 @@ pub enum Error {
     /// The other side sends something else.
     #[error("the other side does not speak the protocol of peers")]
     Malformed,
-    /// The receiver responds as version 0.6 does.
+    /// The receiver takes the greeting for HTTP/2, as the versions before 0.7 do.
     #[error("the other side lacks the challenge")]
     Unsupported,
     /// The receiver has another address than the dialled one. It has got no proof.

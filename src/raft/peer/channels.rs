@@ -1,7 +1,7 @@
 //! [`Channels`]: the gRPC connections to one address.
 //!
-//! A call gets its headers before its channel connects, and only some connections need the secret in them. So a channel has
-//! one [`Credential`] for all its connections, and is replaced when the secret, the level or the other side's version changes.
+//! When this node begins to prove another secret, new channels take over the calls. So the withdrawal of the old secret, which
+//! comes next, cuts off no new call.
 
 use std::sync::Arc;
 use std::task::{Context, Poll};
@@ -10,16 +10,13 @@ use std::time::Duration;
 use futures_util::future::BoxFuture;
 use hyper_util::rt::TokioIo;
 use parking_lot::Mutex;
-use prost::Message;
 use tokio::runtime::Handle;
 use tonic::codegen::Service;
 use tonic::codegen::http::uri::Uri;
-use tonic::metadata::MetadataValue;
 use tonic::transport::{Channel, Endpoint};
 
-use super::dialer::{Credential, Dialed, Dialer};
+use super::dialer::Dialer;
 use super::error::CallError;
-use super::message::Envelope;
 use super::transport::Connection;
 
 /// A connection is closed if the other side answers no ping for this time.
@@ -31,9 +28,8 @@ const STREAM_WINDOW_BYTES: u32 = 4 << 20;
 /// Flow-control window of a connection.
 const CONNECTION_WINDOW_BYTES: u32 = 16 << 20;
 
-/// Headers for the envelope and the secret.
+/// The header for the envelope.
 pub(crate) const ENVELOPE_HEADER: &str = "kvorum-envelope-bin";
-pub(crate) const SECRET_HEADER: &str = "kvorum-secret-bin";
 
 /// The channels to one address.
 pub(super) struct Channels {
@@ -44,11 +40,11 @@ pub(super) struct Channels {
     current: Mutex<Arc<Pair>>,
 }
 
-/// The channels that have one credential. Snapshots have their own, so that they delay no call.
+/// The channels that were opened for one secret. Snapshots have their own, so that they delay no call.
 pub(super) struct Pair {
     pub(super) quick: Channel,
     pub(super) snapshots: Channel,
-    credential: Credential,
+    secret: Option<Vec<u8>>,
 }
 
 impl Channels {
@@ -64,49 +60,31 @@ impl Channels {
             .keep_alive_while_idle(true)
             .initial_stream_window_size(STREAM_WINDOW_BYTES)
             .initial_connection_window_size(CONNECTION_WINDOW_BYTES);
-        let current = Mutex::new(Pair::new(&endpoint, &dialer, dialer.credential()));
+        let current = Mutex::new(Pair::new(&endpoint, &dialer, dialer.secret()));
         Ok(Channels { endpoint, dialer, runtime: Handle::current(), current })
     }
 
     /// The channels for the next call. Calls in flight keep the former ones.
     pub(super) fn current(&self) -> Arc<Pair> {
         let mut current = self.current.lock();
-        let credential = self.dialer.credential();
-        if current.credential != credential {
+        let secret = self.dialer.secret();
+        if current.secret != secret {
             let _runtime = self.runtime.enter();
-            *current = Pair::new(&self.endpoint, &self.dialer, credential);
+            *current = Pair::new(&self.endpoint, &self.dialer, secret);
         }
         Arc::clone(&current)
     }
 }
 
 impl Pair {
-    fn new(endpoint: &Endpoint, dialer: &Arc<Dialer>, credential: Credential) -> Arc<Pair> {
-        let connector = || Connector { dialer: Arc::clone(dialer), credential: credential.clone() };
-        let quick = endpoint.connect_with_connector_lazy(connector());
-        let snapshots = endpoint.connect_with_connector_lazy(connector());
-        Arc::new(Pair { quick, snapshots, credential })
-    }
-
-    /// A request for one of these channels.
-    pub(super) fn request<T>(&self, envelope: &Envelope, message: T) -> tonic::Request<T> {
-        let mut request = tonic::Request::new(message);
-        let metadata = request.metadata_mut();
-        metadata.insert_bin(ENVELOPE_HEADER, MetadataValue::from_bytes(&envelope.encode_to_vec()));
-        if let Some(secret) = self.credential.sent() {
-            let mut secret = MetadataValue::from_bytes(secret);
-            secret.set_sensitive(true);
-            metadata.insert_bin(SECRET_HEADER, secret);
-        }
-        request
+    fn new(endpoint: &Endpoint, dialer: &Arc<Dialer>, secret: Option<Vec<u8>>) -> Arc<Pair> {
+        let channel = || endpoint.connect_with_connector_lazy(Connector(Arc::clone(dialer)));
+        Arc::new(Pair { quick: channel(), snapshots: channel(), secret })
     }
 }
 
 /// Opens the connections of a channel.
-struct Connector {
-    dialer: Arc<Dialer>,
-    credential: Credential,
-}
+struct Connector(Arc<Dialer>);
 
 impl Service<Uri> for Connector {
     type Response = TokioIo<Connection>;
@@ -118,14 +96,36 @@ impl Service<Uri> for Connector {
     }
 
     fn call(&mut self, _: Uri) -> Self::Future {
-        let dialing = Arc::clone(&self.dialer).dial();
-        let expected = self.credential.clone();
-        Box::pin(async move {
-            let Dialed { connection, credential, .. } = dialing.await?;
-            if credential != expected {
-                return Err(CallError::Unsent("its version or the secret has just changed".into()));
-            }
-            Ok(TokioIo::new(connection))
-        })
+        let dialing = Arc::clone(&self.0).dial();
+        Box::pin(async move { Ok(TokioIo::new(dialing.await?.connection)) })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::disk::{Real, replace};
+    use crate::raft::peer::Secret;
+
+    /// Goal: calls leave the connections of a secret as soon as it is no longer the first.
+    #[tokio::test]
+    async fn a_new_first_secret_replaces_the_channels() {
+        let directory = tempfile::tempdir().expect("a directory");
+        let write =
+            |text: &str| replace(&Real, directory.path(), "secret", text.as_bytes()).expect("written");
+        write("the-old-secret-of-us");
+        let secret = Secret::load(&(Arc::new(Real) as _), Some(directory.path().join("secret")));
+        let secret = Arc::new(secret.expect("a secret"));
+        let dialer = Arc::new(Dialer::new("127.0.0.1:0", Arc::clone(&secret), None));
+        let channels = Channels::new("127.0.0.1:0", dialer).expect("an address");
+        let first = channels.current();
+        for (text, stays) in [
+            ("the-old-secret-of-us\nthe-new-secret-of-us", true),
+            ("the-new-secret-of-us\nthe-old-secret-of-us", false),
+        ] {
+            write(text);
+            secret.reload().expect("two secrets");
+            assert_eq!(Arc::ptr_eq(&first, &channels.current()), stays, "{text}");
+        }
     }
 }

@@ -58,7 +58,7 @@ pub(super) const READ_TIMEOUT: Duration = Duration::from_secs(3);
 /// It is long, because a follower stops reading while its disk is far behind.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The messages of a framed connection or of a gRPC stream.
+/// The messages of a framed connection.
 pub(crate) type Messages<T> = BoxStream<'static, Result<T, Status>>;
 
 pub(crate) struct Framed {

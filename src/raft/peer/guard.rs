@@ -80,9 +80,7 @@ pub(crate) enum Rejection {
     #[error("its disk hangs")]
     HungDisk,
     /// Only the caller gives this reason, so it is in no message and no metric.
-    #[error(
-        "the node runs version 0.6 or earlier and needs the secret itself, which this node does not send: upgrade it"
-    )]
+    #[error("the node runs version 0.6 or earlier: upgrade all nodes to 0.7 first")]
     Outdated,
 }
 

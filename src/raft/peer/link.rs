@@ -16,10 +16,11 @@ use tokio::runtime::{self, Handle};
 use tokio::sync::Notify;
 use tonic::Status;
 use tonic::codegen::http::uri::PathAndQuery;
+use tonic::metadata::MetadataValue;
 use tonic::transport::Channel;
 use tonic_prost::ProstCodec;
 
-use super::channels::{Channels, Pair};
+use super::channels::{Channels, ENVELOPE_HEADER};
 use super::dialer::{Dialed, Dialer};
 use super::error::CallError;
 use super::framed::{Framed, MAX_MESSAGE_BYTES, Messages, READ_TIMEOUT, SILENCE_TIMEOUT};
@@ -171,10 +172,9 @@ impl Link {
     ) -> Connecting<U> {
         let dialer = Arc::clone(&self.0.dialer);
         Box::pin(async move {
-            let Dialed { connection, credential, secrets } = dialer.dial().await?;
-            let secret = credential.sent().map(<[u8]>::to_vec);
-            let opening = Opening { method: method.to_owned(), envelope, secret };
-            Ok((Framed::new(connection).open(&opening, silence, requests).await?, secrets))
+            let Dialed { connection, secret } = dialer.dial().await?;
+            let opening = Opening { method: method.to_owned(), envelope };
+            Ok((Framed::new(connection).open(&opening, silence, requests).await?, secret))
         })
     }
 
@@ -187,17 +187,14 @@ impl Link {
     ) -> Result<message::PeerResponse, CallError> {
         boxed(async move {
             let answering = async {
-                let channels = self.0.channels.current();
-                match unary(&channels, envelope, ask.clone()).await {
-                    // The attempt has shown that the other side needs another credential.
-                    Err(CallError::Unsent(_)) if !Arc::ptr_eq(&channels, &self.0.channels.current()) => {
-                        unary(&self.0.channels.current(), envelope, ask).await
-                    }
-                    answer => answer,
-                }
+                let mut grpc = ready(&self.0.channels.current().quick).await?;
+                let codec = ProstCodec::<message::Request, message::Response>::default();
+                let request = request(envelope, message::Request { body: Some(ask) });
+                grpc.unary(request, PathAndQuery::from_static(CALL_PATH), codec).await
             };
             let answer = tokio::time::timeout(patience, answering).await;
-            let response = answer.map_err(|_| CallError::Lost("timed out".into()))??;
+            let response = answer.map_err(|_| CallError::Lost("timed out".into()))?;
+            let response = response.map_err(|status| CallError::of(&status))?.into_inner();
             response.body.ok_or_else(|| CallError::Lost("unknown response from a newer version".into()))
         })
         .await
@@ -220,7 +217,7 @@ impl Link {
         pieces: impl Stream<Item = message::SnapshotChunk> + Send + 'static,
     ) -> Result<message::Installed, CallError> {
         let channels = self.0.channels.current();
-        let request = channels.request(envelope, pieces);
+        let request = request(envelope, pieces);
         let sending = async {
             let mut grpc = ready(&channels.snapshots).await?;
             let codec = ProstCodec::<message::SnapshotChunk, message::Installed>::default();
@@ -230,18 +227,11 @@ impl Link {
     }
 }
 
-async fn unary(
-    channels: &Pair,
-    envelope: &Envelope,
-    ask: message::PeerRequest,
-) -> Result<message::Response, CallError> {
-    let request = channels.request(envelope, message::Request { body: Some(ask) });
-    let answering = async {
-        let mut grpc = ready(&channels.quick).await?;
-        let codec = ProstCodec::<message::Request, message::Response>::default();
-        grpc.unary(request, PathAndQuery::from_static(CALL_PATH), codec).await
-    };
-    answering.await.map(tonic::Response::into_inner).map_err(|status| CallError::of(&status))
+/// A gRPC request with its envelope.
+fn request<T>(envelope: &Envelope, message: T) -> tonic::Request<T> {
+    let mut request = tonic::Request::new(message);
+    request.metadata_mut().insert_bin(ENVELOPE_HEADER, MetadataValue::from_bytes(&envelope.encode_to_vec()));
+    request
 }
 
 /// Joins the parts of the response of another shard.

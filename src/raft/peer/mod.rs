@@ -15,7 +15,6 @@ mod backoff;
 pub mod challenge;
 mod channels;
 mod dialer;
-mod disclosure;
 mod error;
 mod framed;
 mod guard;
@@ -31,7 +30,7 @@ mod unproven;
 mod window;
 
 pub(crate) use backoff::{PeerBackoff, Purpose};
-pub(crate) use channels::{ENVELOPE_HEADER, KEEP_ALIVE_TIMEOUT, SECRET_HEADER};
+pub(crate) use channels::{ENVELOPE_HEADER, KEEP_ALIVE_TIMEOUT};
 pub(crate) use error::{CallError, UNKNOWN_REQUEST, refused};
 pub(crate) use framed::{FRAMED, Framed, MAX_MESSAGE_BYTES, Messages};
 pub(crate) use guard::{Guard, LocalIdentity, Rejection};

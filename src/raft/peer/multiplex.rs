@@ -28,7 +28,7 @@ use tokio::time::Duration;
 
 use super::error::CallError;
 use super::framed::Messages;
-use super::revocable::ProvenSecrets;
+use super::revocable::ProvenSecret;
 use crate::boxed::boxed;
 use crate::raft::peer::message::{Envelope, StreamedRequest, StreamedResponse};
 
@@ -54,9 +54,9 @@ struct State {
 
 type OpenTask = JoinHandle<Result<Arc<Open>, CallError>>;
 
-/// Opens a stream. Returns its responses, and the secrets of its connection.
+/// Opens a stream. Returns its responses, and the secret of its connection.
 pub(super) type Connecting<T = StreamedResponse> =
-    BoxFuture<'static, Result<(Messages<T>, ProvenSecrets), CallError>>;
+    BoxFuture<'static, Result<(Messages<T>, ProvenSecret), CallError>>;
 
 /// An open stream.
 struct Open {
@@ -64,7 +64,7 @@ struct Open {
     requests: mpsc::Sender<StreamedRequest>,
     next: AtomicU64,
     pending: PendingResponses,
-    secrets: ProvenSecrets,
+    secret: ProvenSecret,
     has_successor: AtomicBool,
 }
 
@@ -72,12 +72,12 @@ impl Open {
     fn takes_requests(&self, envelope: &Envelope) -> bool {
         self.envelope == *envelope
             && self.pending.lock().is_some()
-            && self.secrets.replaced_at().is_none_or(|at| at.elapsed() < SUCCESSOR_TIMEOUT)
+            && self.secret.replaced_at().is_none_or(|at| at.elapsed() < SUCCESSOR_TIMEOUT)
     }
 
     /// Whether the caller must open a successor. That holds for the first call after the secret was replaced.
     fn claim_successor(&self) -> bool {
-        self.secrets.replaced_at().is_some() && !self.has_successor.swap(true, Ordering::Relaxed)
+        self.secret.replaced_at().is_some() && !self.has_successor.swap(true, Ordering::Relaxed)
     }
 }
 
@@ -157,11 +157,11 @@ fn begin(
     let (requests, mut receiver) = mpsc::channel(MAX_UNSENT);
     let connecting = open(poll_fn(move |context| receiver.poll_recv(context)).boxed());
     tokio::spawn(boxed(async move {
-        let (responses, secrets) = connecting.await?;
+        let (responses, secret) = connecting.await?;
         let pending: PendingResponses = Arc::new(Mutex::new(Some(BTreeMap::new())));
         tokio::spawn(boxed(read(responses, Arc::clone(&pending))));
         let has_successor = AtomicBool::new(false);
-        Ok(Arc::new(Open { envelope, requests, next: AtomicU64::new(1), pending, secrets, has_successor }))
+        Ok(Arc::new(Open { envelope, requests, next: AtomicU64::new(1), pending, secret, has_successor }))
     }))
 }
 

@@ -1,4 +1,4 @@
-//! [`Revocable`]: a connection that ends once all secrets that it has proven have left the file.
+//! [`Revocable`]: a connection that ends once the secret that it has proven has left the file.
 //!
 //! The rule sits below frames and gRPC, so it holds for every kind of connection, at both of its ends, and for messages in
 //! flight. A request pays no lock for it: a reload of the file marks the connections, and each read or write loads one flag.
@@ -14,21 +14,25 @@ use parking_lot::Mutex;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::Instant;
 
-/// The secrets that one connection has proven. Clones are cheap and share them.
+/// The secret that one connection has proven, if any. Clones are cheap and share it.
 #[derive(Clone, Default)]
-pub(super) struct ProvenSecrets(Arc<State>);
+pub(super) struct ProvenSecret(Arc<State>);
 
 #[derive(Default)]
 struct State {
-    /// A connection without the challenge has several if its calls carry different secrets.
-    secrets: Mutex<Vec<Vec<u8>>>,
+    secret: OnceLock<Vec<u8>>,
     replaced_at: OnceLock<Instant>,
     is_revoked: AtomicBool,
     reader: AtomicWaker,
     writer: AtomicWaker,
 }
 
-impl ProvenSecrets {
+impl ProvenSecret {
+    /// Whether the connection has proven a secret that is still in the file.
+    pub(super) fn is_valid(&self) -> bool {
+        self.0.secret.get().is_some() && !self.0.is_revoked.load(Ordering::Acquire)
+    }
+
     /// Since when this node proves another secret, if it does. The withdrawal of the former one comes next.
     pub(super) fn replaced_at(&self) -> Option<Instant> {
         self.0.replaced_at.get().copied()
@@ -36,19 +40,19 @@ impl ProvenSecrets {
 }
 
 impl State {
-    /// Compares the proven secrets with those in the file. Returns whether the connection stays open.
+    /// Compares the proven secret with those in the file. Returns whether the connection stays open.
     fn check(&self, valid: &[Vec<u8>]) -> bool {
-        let mut secrets = self.secrets.lock();
-        secrets.retain(|secret| valid.contains(secret));
-        if !valid.first().is_some_and(|first| secrets.contains(first)) {
+        let secret = self.secret.get();
+        if valid.first() != secret {
             self.replaced_at.get_or_init(Instant::now);
         }
-        if secrets.is_empty() {
+        let is_valid = secret.is_some_and(|secret| valid.contains(secret));
+        if !is_valid {
             self.is_revoked.store(true, Ordering::Release);
             self.reader.wake();
             self.writer.wake();
         }
-        !secrets.is_empty()
+        is_valid
     }
 }
 
@@ -58,20 +62,12 @@ pub(super) struct ProvenConnections(Mutex<Vec<Weak<State>>>);
 
 impl ProvenConnections {
     /// Records that a connection has proven `secret`, which is one of `valid`.
-    pub(super) fn add(&self, connection: &ProvenSecrets, secret: &[u8], valid: &[Vec<u8>]) {
-        let mut secrets = connection.0.secrets.lock();
-        if secrets.iter().any(|known| known == secret) {
-            return;
-        }
-        let is_new = secrets.is_empty();
-        secrets.push(secret.to_vec());
-        drop(secrets);
+    pub(super) fn add(&self, connection: &ProvenSecret, secret: &[u8], valid: &[Vec<u8>]) {
+        connection.0.secret.get_or_init(|| secret.to_vec());
         connection.0.check(valid);
-        if is_new {
-            let mut all = self.0.lock();
-            all.retain(|state| state.strong_count() > 0);
-            all.push(Arc::downgrade(&connection.0));
-        }
+        let mut all = self.0.lock();
+        all.retain(|state| state.strong_count() > 0);
+        all.push(Arc::downgrade(&connection.0));
     }
 
     /// Ends the connections that have proven none of `valid`, and returns their number.
@@ -84,16 +80,16 @@ impl ProvenConnections {
     }
 }
 
-/// A connection that closes when its secrets are withdrawn.
+/// A connection that closes when its secret is withdrawn.
 pub(super) struct Revocable<IO> {
     /// `None` once it is closed. The other side then learns that at once, whoever still holds this connection.
     io: Option<IO>,
-    secrets: ProvenSecrets,
+    secret: ProvenSecret,
 }
 
 impl<IO> Revocable<IO> {
-    pub(super) fn new(io: IO, secrets: ProvenSecrets) -> Revocable<IO> {
-        Revocable { io: Some(io), secrets }
+    pub(super) fn new(io: IO, secret: ProvenSecret) -> Revocable<IO> {
+        Revocable { io: Some(io), secret }
     }
 }
 
@@ -105,7 +101,7 @@ impl<IO: Unpin> Revocable<IO> {
         waker: impl FnOnce(&State) -> &AtomicWaker,
         operation: impl FnOnce(Pin<&mut IO>, &mut Context<'_>) -> Poll<io::Result<T>>,
     ) -> Poll<io::Result<T>> {
-        let state = &*self.secrets.0;
+        let state = &*self.secret.0;
         let is_valid = || !state.is_revoked.load(Ordering::Acquire);
         if let Some(io) = self.io.as_mut().filter(|_| is_valid()) {
             let result = operation(Pin::new(io), context);

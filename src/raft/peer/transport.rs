@@ -17,7 +17,7 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::{Duration, sleep};
 
-use super::revocable::{ProvenSecrets, Revocable};
+use super::revocable::{ProvenSecret, Revocable};
 use crate::telemetry::network;
 
 /// Delay after a failed accept. Without free file descriptors the next one would fail at once.
@@ -53,9 +53,9 @@ impl Connection {
         Connection(Box::new(stream))
     }
 
-    /// Makes this connection end when `secrets` are withdrawn.
-    pub(super) fn revocable(self, secrets: ProvenSecrets) -> Connection {
-        Connection::new(Revocable::new(self.0, secrets))
+    /// Makes this connection end when `secret` is withdrawn.
+    pub(super) fn revocable(self, secret: ProvenSecret) -> Connection {
+        Connection::new(Revocable::new(self.0, secret))
     }
 }
 

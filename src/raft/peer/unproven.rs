@@ -10,7 +10,7 @@ use std::future::Future;
 use std::io;
 use std::pin::Pin;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::sync::{Arc, OnceLock, Weak};
+use std::sync::{Arc, Weak};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
@@ -20,7 +20,7 @@ use tokio::sync::Notify;
 use tokio::time::{Instant, Sleep, sleep_until};
 use tonic::transport::server::Connected;
 
-use super::revocable::{ProvenSecrets, Revocable};
+use super::revocable::{ProvenSecret, Revocable};
 use super::secret::Secret;
 
 /// Most connections without proof.
@@ -50,10 +50,7 @@ pub(crate) struct Proof(Arc<State>);
 struct State {
     admission: UnprovenLimit,
     is_proven: AtomicBool,
-    /// The secret that the other side has proven in the challenge.
-    secret: OnceLock<Vec<u8>>,
-    /// That secret, or those that its calls have carried.
-    secrets: ProvenSecrets,
+    secret: ProvenSecret,
     /// A newer connection has taken its place.
     is_cut: AtomicBool,
     cut: Notify,
@@ -65,8 +62,7 @@ impl UnprovenLimit {
         let state = Arc::new(State {
             admission: self.clone(),
             is_proven: AtomicBool::new(false),
-            secret: OnceLock::new(),
-            secrets: ProvenSecrets::default(),
+            secret: ProvenSecret::default(),
             is_cut: AtomicBool::new(false),
             cut: Notify::new(),
         });
@@ -81,7 +77,7 @@ impl UnprovenLimit {
         unproven.push_back(Arc::downgrade(&state));
         drop(unproven);
         let watch = Some(Box::pin(watch(Arc::clone(&state), Instant::now() + PROOF_TIMEOUT)) as Watch);
-        Guarded { io: Revocable::new(io, state.secrets.clone()), proof: Proof(state), watch, unread: None }
+        Guarded { io: Revocable::new(io, state.secret.clone()), proof: Proof(state), watch, unread: None }
     }
 }
 
@@ -95,15 +91,15 @@ async fn watch(state: Arc<State>, until: Instant) {
 }
 
 impl Proof {
-    /// Records the secret that the other side has proven in the challenge.
-    pub(crate) fn set_secret(&self, secret: &[u8]) {
-        self.0.secret.get_or_init(|| secret.to_vec());
+    /// Records the secret that the other side has proven in the challenge, so that its withdrawal ends the connection.
+    /// Returns `false` if it is withdrawn already.
+    pub(crate) fn admit(&self, secret: &Secret, proven: &[u8]) -> bool {
+        secret.admit(&self.0.secret, proven)
     }
 
-    /// Whether the other side knows a secret: that of the challenge, or else `sent`. The withdrawal of that secret then
-    /// ends the connection.
-    pub(crate) fn admit(&self, secret: &Secret, sent: Option<&[u8]>) -> bool {
-        secret.admit(&self.0.secrets, self.0.secret.get().map(Vec::as_slice).or(sent))
+    /// Whether the other side has proven a secret, or needs none.
+    pub(crate) fn is_admitted(&self, secret: &Secret) -> bool {
+        !secret.is_required() || self.0.secret.is_valid()
     }
 
     /// Records that the other side is a peer. Returns `false` if there are too many connections of peers

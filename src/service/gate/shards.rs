@@ -30,7 +30,6 @@ impl Gate {
     /// Starts to answer other shards on the current runtime.
     pub(crate) fn answer_shards(self: &Arc<Gate>) {
         let Ok(kv) = self.kv() else { return };
-        kv.shards.report_nodes();
         // Weak, because the gate owns the node.
         let (gate, runtime) = (Arc::downgrade(self), Handle::current());
         kv.node.peers().answer_shards(Box::new(move |request| {

@@ -11,7 +11,6 @@ mod floor;
 mod layout;
 mod libraries;
 mod map;
-mod nodes;
 mod parcels;
 mod peers;
 mod plan;

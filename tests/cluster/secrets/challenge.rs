@@ -17,13 +17,13 @@ use crate::harness::{Node, eventually};
 /// Three nodes, of which the returned follower was killed.
 fn without_a_follower() -> (Cluster, Vec<Node>, usize) {
     let places = with_secret(Cluster::of(3, 3));
-    let mut nodes = start_all(&places, &[]);
+    let mut nodes = start_all(&places);
     let gone = (leader_of(&nodes) + 1) % 3;
     nodes.remove(gone).kill();
     (places, nodes, gone)
 }
 
-/// Goal: a node serves the right secret in both forms, proves it too, and serves nobody else.
+/// Goal: a node serves a proof of the right secret, proves it too, and serves nobody else.
 #[test]
 fn only_the_right_secret_opens_a_stream() {
     let places = with_secret(Cluster::of(1, 1));
@@ -34,17 +34,37 @@ fn only_the_right_secret_opens_a_stream() {
     assert_eq!(caller.send(&caller.proof(OTHER_SECRET, 1)), None, "a stranger gets no proof");
     let mut caller = Caller::greet(peer);
     assert_eq!(caller.send(&caller.proof(SECRET, 1)).expect("a proof")[..], caller.proof(SECRET, 2));
-    assert!(opens_stream(&mut caller.stream, None));
-    for (sent, is_served) in [(Some(SECRET), true), (Some(OTHER_SECRET), false), (None, false)] {
-        assert_eq!(opens_stream(&mut connect(peer).unwrap(), sent), is_served, "{sent:?}");
-    }
+    assert!(opens_stream(&mut caller.stream));
+    assert!(!opens_stream(&mut connect(peer).unwrap()), "a stream needs the challenge");
+    let without = Cluster::of(1, 1);
+    let added = without.start(0).client(&["cluster", "add", &peer.to_string()]);
+    assert!(String::from_utf8_lossy(&added.stderr).contains("wrong or missing secret"), "{added:?}");
+}
+
+/// Goal: no response of a listener makes a member send the secret. Beside members without the challenge, a node takes no
+/// write, and names the remedy.
+#[test]
+fn a_listener_without_the_challenge_gets_no_secret() {
+    const REMEDY: &str = "upgrade all nodes to 0.7 first";
+    let (places, mut nodes, gone) = without_a_follower();
+    Stranger::mute(places.peers[gone]).gets_only_greetings();
+    let stranger = Stranger::outdated(places.peers[gone]);
+    stranger.gets_only_greetings();
+    let added = nodes[0].client(&["cluster", "add", &places.peers[gone].to_string()]);
+    assert!(String::from_utf8_lossy(&added.stderr).contains(REMEDY), "{added:?}");
+
+    nodes.drain(..).for_each(Node::kill);
+    let mut back = places.start((gone + 1) % 3);
+    eventually("the log names the remedy", || back.said().contains(REMEDY).then_some(()));
+    assert_eq!([back.get("/readyz").status, back.put("/v1/kv/k", b"v").status], [503, 503]);
+    stranger.gets_only_greetings();
 }
 
 /// Goal: a proof that a stranger has collected at a member's address is useless once that member is back.
 #[test]
 fn a_proof_cannot_be_replayed() {
     let places = with_secret(Cluster::of(3, 3));
-    let mut nodes = start_all(&places, &[]);
+    let mut nodes = start_all(&places);
     let gone = (leader_of(&nodes) + 1) % 3;
     let address = places.peers[gone];
     let nonce = Caller::greet(address).nonce;

@@ -1,8 +1,6 @@
-//! Members prove the cluster secret, and do not send it. `upgrade::secrets` has the clusters with version 0.6.
+//! Members prove the cluster secret, and do not send it. `upgrade::secrets` has the clusters with the last release.
 
 mod challenge;
-mod disclosure;
-mod raise;
 pub(crate) mod rig;
-pub(crate) mod stranger;
+mod stranger;
 mod withdrawal;

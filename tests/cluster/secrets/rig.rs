@@ -15,9 +15,6 @@ pub(super) const OTHER_SECRET: &str = "another secret, which is as long";
 pub(super) const HEAD: [u8; 2] = [0x8A, 1];
 pub(super) const GREETING_BYTES: usize = 18;
 
-/// The setting that keeps a cluster at the level of version 0.6.
-pub(super) const HELD: &[(&str, &str)] = &[("cluster.max_level", "9")];
-
 /// Gives all nodes one file with [`SECRET`].
 pub(crate) fn with_secret(places: Cluster) -> Cluster {
     write_secrets(&places, &[SECRET]);
@@ -31,11 +28,10 @@ pub(crate) fn write_secrets(places: &Cluster, lines: &[&str]) {
     std::fs::rename(draft, places.directory_of("secret")).expect("it can be renamed");
 }
 
-/// Starts all nodes with further settings.
-pub(super) fn start_all(places: &Cluster, further: &[(&str, &str)]) -> Vec<Node> {
-    let starting = Vec::from_iter((0..places.peers.len()).map(|n| places.try_begin(n, further)));
-    let nodes = starting.into_iter().map(|node| node.join().expect("no panic").expect("it starts"));
-    let nodes = Vec::from_iter(nodes.inspect(await_ready));
+/// Starts all nodes, and waits until each one votes.
+pub(super) fn start_all(places: &Cluster) -> Vec<Node> {
+    let nodes = places.start_all();
+    nodes.iter().for_each(await_ready);
     settled(&nodes[0], nodes.len(), nodes.len());
     nodes
 }
@@ -87,7 +83,7 @@ impl Caller {
     /// Whether the node opens a stream after this proof.
     pub(super) fn gets_served_after(mut self, proof: &[u8]) -> bool {
         self.send(proof);
-        opens_stream(&mut self.stream, None)
+        opens_stream(&mut self.stream)
     }
 }
 
@@ -103,11 +99,10 @@ pub(super) fn accepts(node: SocketAddr, secret: &str) -> bool {
     caller.gets_served_after(&proof)
 }
 
-/// Whether the node opens a framed stream that carries this secret, or none.
-pub(super) fn opens_stream(stream: &mut TcpStream, secret: Option<&str>) -> bool {
-    let field = |tag: u8, text: &str| [&[tag << 3 | 2, text.len() as u8], text.as_bytes()].concat();
-    let opening =
-        [field(1, "/kvorum.Peer/Converse"), secret.map_or_else(Vec::new, |text| field(3, text))].concat();
+/// Whether the node opens a framed stream.
+pub(super) fn opens_stream(stream: &mut TcpStream) -> bool {
+    let method = b"/kvorum.Peer/Converse";
+    let opening = [&[1 << 3 | 2, method.len() as u8], &method[..]].concat();
     let frame = [&[0x89][..], &(opening.len() as u32).to_le_bytes(), &opening].concat();
     // An empty response names no reason for a rejection.
     stream.write_all(&frame).and_then(|()| read(stream)).is_ok_and(|length| length == [0; 4])

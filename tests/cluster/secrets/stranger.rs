@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
 
-use super::rig::{GREETING_BYTES, HEAD, SECRET, read};
+use super::rig::{GREETING_BYTES, HEAD, read};
 use crate::harness::{PATIENCE, eventually};
 
 /// A node that gets no further after this many calls does not get further at all.
@@ -16,7 +16,7 @@ const CALLS: usize = 6;
 const HTTP2_SETTINGS: [u8; 9] = [0, 0, 0, 4, 0, 0, 0, 0, 0];
 
 /// It keeps the result of each call that its script has finished.
-pub(crate) struct Stranger<T> {
+pub(super) struct Stranger<T> {
     address: SocketAddr,
     results: Arc<Mutex<Vec<T>>>,
     is_over: Arc<AtomicBool>,
@@ -50,11 +50,8 @@ impl<T: Clone + Send + 'static> Stranger<T> {
 
     /// Waits for several calls.
     pub(super) fn results(&self) -> Vec<T> {
-        eventually("the nodes call the stranger", || Some(self.so_far()).filter(|all| all.len() >= CALLS))
-    }
-
-    fn so_far(&self) -> Vec<T> {
-        self.results.lock().expect("no panic").clone()
+        let so_far = || self.results.lock().expect("no panic").clone();
+        eventually("the nodes call the stranger", || Some(so_far()).filter(|all| all.len() >= CALLS))
     }
 }
 
@@ -64,8 +61,8 @@ impl Stranger<Vec<u8>> {
         Stranger::at(address, next_bytes)
     }
 
-    /// It responds as version 0.6 does.
-    pub(crate) fn outdated(address: SocketAddr) -> Stranger<Vec<u8>> {
+    /// It responds as the versions without the challenge do.
+    pub(super) fn outdated(address: SocketAddr) -> Stranger<Vec<u8>> {
         Stranger::at(address, |call| {
             let bytes = next_bytes(call)?;
             // The caller may have left, but its bytes count.
@@ -76,23 +73,10 @@ impl Stranger<Vec<u8>> {
 
     /// gRPC compresses the secret, so any other bytes than a greeting count as a leak.
     #[track_caller]
-    pub(crate) fn gets_only_greetings(&self) {
+    pub(super) fn gets_only_greetings(&self) {
         for bytes in self.results() {
             assert!(bytes.is_empty() || is_greeting(&bytes), "it got {}", bytes.escape_ascii());
         }
-    }
-
-    /// Waits for a framed connection with the secret.
-    pub(super) fn gets_the_secret(&self) {
-        let has_secret = |bytes: &Vec<u8>| bytes.windows(SECRET.len()).any(|part| part == SECRET.as_bytes());
-        eventually("the secret arrives", || self.so_far().iter().any(has_secret).then_some(()));
-    }
-
-    /// Waits for gRPC without a challenge.
-    pub(super) fn gets_a_call(&self) {
-        eventually("gRPC arrives", || {
-            self.so_far().iter().any(|bytes| bytes.starts_with(b"PRI")).then_some(())
-        });
     }
 }
 

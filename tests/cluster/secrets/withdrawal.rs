@@ -5,7 +5,7 @@ use std::net::{SocketAddr, TcpStream};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use super::rig::{Caller, OTHER_SECRET, SECRET, accepts, connect, opens_stream, with_secret, write_secrets};
+use super::rig::{Caller, OTHER_SECRET, SECRET, accepts, opens_stream, with_secret, write_secrets};
 use crate::harness::cluster::{Cluster, await_ready, cluster, id, leader_of, serves, settled};
 use crate::harness::link::Link;
 use crate::harness::replies::is_error;
@@ -45,7 +45,7 @@ fn two_shards() -> ([Cluster; 2], [Node; 2]) {
     (places, nodes)
 }
 
-/// Goal: this holds for frames and for gRPC, for a proof and for the secret itself, and for a secret behind a `#`.
+/// Goal: this holds for frames and for gRPC, and for a secret behind a `#`.
 #[test]
 fn only_the_connections_of_the_withdrawn_secret_end() {
     let places = with_secret(Cluster::of(1, 1));
@@ -54,23 +54,21 @@ fn only_the_connections_of_the_withdrawn_secret_end() {
     let peer = places.peers[0];
     let connections = |secret| {
         let mut framed = proven(peer, secret);
-        assert!(opens_stream(&mut framed, None));
-        let mut disclosed = connect(peer).unwrap();
-        assert!(opens_stream(&mut disclosed, Some(secret)));
+        assert!(opens_stream(&mut framed));
         // No timeout ends a connection that stops within the preface of HTTP/2.
         let mut idle = proven(peer, secret);
         idle.write_all(b"PRI").unwrap();
-        [(framed, &PING[..]), (disclosed, &PING[..]), (idle, &[][..])]
+        [(framed, &PING[..]), (idle, &[][..])]
     };
     let mut withdrawn = connections(SECRET);
     let mut kept = connections(OTHER_SECRET);
     let commented = format!("#{SECRET}");
     write_secrets(&places, &[OTHER_SECRET, &commented]);
     eventually("the connections of the old secret end", || {
-        assert_eq!(kept.each_mut().map(|(stream, bytes)| is_open(stream, bytes)), [true; 3]);
-        (withdrawn.each_mut().map(|(stream, bytes)| is_open(stream, bytes)) == [false; 3]).then_some(())
+        assert_eq!(kept.each_mut().map(|(stream, bytes)| is_open(stream, bytes)), [true; 2]);
+        (withdrawn.each_mut().map(|(stream, bytes)| is_open(stream, bytes)) == [false; 2]).then_some(())
     });
-    assert_eq!(kept.each_mut().map(|(stream, bytes)| is_open(stream, bytes)), [true; 3]);
+    assert_eq!(kept.each_mut().map(|(stream, bytes)| is_open(stream, bytes)), [true; 2]);
     assert!(!accepts(peer, SECRET) && !accepts(peer, &commented));
 }
 

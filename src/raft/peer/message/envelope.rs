@@ -52,18 +52,14 @@ pub(crate) struct Envelope {
     pub(crate) boot: Id,
 }
 
-/// The first message on a framed connection.
+/// The first message on a framed connection. Tag 3 is retired.
 #[derive(Clone, PartialEq, prost::Message)]
-#[prost(skip_debug)]
 pub(crate) struct Opening {
-    /// The path of the gRPC method that the connection replaces.
+    /// The path of the method.
     #[prost(string, tag = "1")]
     pub(crate) method: String,
     #[prost(message, required, tag = "2")]
     pub(crate) envelope: Envelope,
-    /// Only on a connection without a challenge.
-    #[prost(bytes = "vec", optional, tag = "3")]
-    pub(crate) secret: Option<Vec<u8>>,
 }
 
 /// The response to an [`Opening`].

@@ -1,4 +1,4 @@
-//! The messages that members send to each other: Protocol Buffers over gRPC.
+//! The messages that members send to each other: Protocol Buffers over gRPC and framed connections.
 //!
 //! There is one service, `kvorum.Peer`, with four methods:
 //!
@@ -11,8 +11,7 @@
 //!                                                 each has a number, and the answers come in any order
 //! ```
 //!
-//! A node runs `Append` and `Converse` on framed connections, and sends heartbeats by `Converse`. It also serves both over
-//! gRPC, which the previous release uses for other shards, and below the floor.
+//! `Call` and `Install` run over gRPC. `Append` and `Converse` run on framed connections, and heartbeats use `Converse`.
 //!
 //! The [`Envelope`] names sender and receiver. It is metadata of every call and stream, so a node checks it
 //! before it reads the message. Tags never change their meaning, and unknown fields are skipped.

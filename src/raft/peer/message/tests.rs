@@ -62,8 +62,8 @@ fn every_field_keeps_its_bytes() {
 
 #[test]
 fn a_connection_opens_with_the_same_bytes() {
-    let opening = Opening { method: "m".into(), envelope: Envelope::default(), secret: Some(b"s".to_vec()) };
-    assert_eq!(encoded(&opening), "0a016d120c0a00220212002a02120032001a0173");
+    let opening = Opening { method: "m".into(), envelope: Envelope::default() };
+    assert_eq!(encoded(&opening), "0a016d120c0a00220212002a0212003200");
     assert_eq!((FRAMED, ENVELOPE_HEADER, SHARD_GROUP), (0x89, "kvorum-envelope-bin", u32::MAX));
     assert_eq!(
         [CALL_PATH, APPEND_PATH, INSTALL_PATH, CONVERSE_PATH],
