@@ -19,7 +19,7 @@ impl Eviction {
     /// List eviction rules
     ///
     /// Returns the rules, and the keys, bytes and evictions of each class on all shards. Returns 503 while a shard is
-    /// down, and 409 if one of several shards still runs the previous release at a lower feature level.
+    /// down.
     ///
     /// ```sh
     /// curl -s http://127.0.0.1:8080/v1/eviction

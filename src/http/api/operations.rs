@@ -166,10 +166,10 @@ operations! {
          OutOfDisk, NoLeader, Overloaded, Unavailable, UnknownOutcome];
     /// Lists the eviction rules.
     GetEviction, "getEviction", false,
-        [InvalidArgument, Unauthenticated, NotAcceptable, Conflict, NoLeader, Overloaded, Unavailable];
+        [InvalidArgument, Unauthenticated, NotAcceptable, NoLeader, Overloaded, Unavailable];
     /// Sets or removes an eviction rule.
     PutEvictionRule, "putEvictionRule", true,
-        [InvalidArgument, Unauthenticated, BodyTooLarge, UnsupportedMediaType, RequestTimeout, NotAcceptable, Conflict,
+        [InvalidArgument, Unauthenticated, BodyTooLarge, UnsupportedMediaType, RequestTimeout, NotAcceptable,
          OutOfDisk, NoLeader, Overloaded, Unavailable, UnknownOutcome];
     /// Plans a rebalance.
     Rebalance, "rebalance", true,

@@ -3,9 +3,8 @@
 use std::sync::atomic::Ordering::Relaxed;
 
 use super::connection::{checked, ok};
-use crate::boxed::boxed;
 use crate::commands::{Failure, Output, Request};
-use crate::model::{Principal, Victims};
+use crate::model::Victims;
 use crate::resp::session::{Replies, Session};
 use crate::service::{Consistencies, Consistency};
 
@@ -88,19 +87,13 @@ pub(super) fn consistency(
     ok(output)
 }
 
-pub(super) async fn eviction(
+pub(super) fn eviction(
     session: &mut Session,
     request: &Request<'_>,
     output: &mut Output,
 ) -> Result<(), Failure> {
-    let victims =
+    session.victims =
         Victims::ALL.into_iter().find(|victims| request.is(2, victims.name())).ok_or(Failure::SYNTAX)?;
-    // An undo covers one shard, also while another is down. A shard below the floor may ignore the limit.
-    if victims != Victims::Any && session.login != Some(Principal::Node) {
-        let kv = session.shared.gate.kv()?;
-        boxed(kv.eviction.check_floor()).await?;
-    }
-    session.victims = victims;
     ok(output)
 }
 

@@ -32,7 +32,6 @@ pub(crate) async fn run(
             Control::Unsubscribe(scope) => {
                 return pubsub::unsubscribe(session, scope, &request, output).await;
             }
-            Control::ClientEviction => return client::eviction(session, &request, output).await,
             Control::ClientKill => return connections::kill(session, &request, output).await,
             Control::ClientList => return connections::list(session, &request, output).await,
             Control::ClientPause | Control::ClientUnpause => {
@@ -81,6 +80,7 @@ fn on_connection(
         Control::ClientCaching => tracking::caching(session, request, output),
         Control::ClientCapa => client::capa(session, request, output),
         Control::ClientConsistency => client::consistency(session, request, output),
+        Control::ClientEviction => client::eviction(session, request, output),
         Control::ClientGetredir => tracking::redirection(session, output),
         Control::ClientGetname => client::name(session, output),
         Control::ClientId => client::id(session, output),

@@ -17,9 +17,10 @@ pub(crate) type DeclaredUsers = BTreeMap<UserName, DeclaredUser>;
 /// The permissions that one set of ACL rules can have.
 #[derive(Clone)]
 pub(in crate::service) struct Forms {
-    /// Follows the rules as Redis does. It may need feature level 10.
+    /// Follows the rules as Redis does.
     pub(in crate::service) exact: Permissions,
-    /// Has only a role and grants, and may allow less. The error names a rule that grants cannot express.
+    /// Has only a role and grants, and may allow less. Older data has such users, and they must not gain a right. The error
+    /// names a rule that grants cannot express.
     pub(in crate::service) granted: Result<Permissions, String>,
 }
 

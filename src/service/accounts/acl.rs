@@ -8,11 +8,9 @@ use super::acl_rules::AclUser;
 use super::login::{Accounts, LAST_ADMIN, new_password, user_name};
 use crate::commands::{Call, Flags, Refusal, all, check_admin, names_singly, refusal};
 use crate::model::{
-    AccountChange, AllKeys, Level, PasswordHash, Permissions, Principal, Role, ShardId, User, UserId,
-    UserName,
+    AccountChange, AllKeys, PasswordHash, Permissions, Principal, Role, ShardId, User, UserId, UserName,
 };
 use crate::raft::{Consistency, Rights};
-use crate::service::access::Forms;
 use crate::service::context::Requester;
 use crate::service::error::Error;
 
@@ -49,7 +47,7 @@ impl Accounts {
         let mut caller = caller.clone();
         // In Redis, the default user stays beside a new one.
         if admins == 0 && self.access.configured.get().is_some() && name.as_str() != "default" {
-            self.permissions_after(edit, None).await?;
+            permissions_after(edit, None)?;
             read_passwords(rules)?;
             self.store_default_user().await?;
             if caller.principal == Principal::Anonymous {
@@ -156,7 +154,7 @@ impl Accounts {
         // Without users, every client is the default user of Redis.
         let is_implicit = admins == 0 && name.as_str() == "default";
         let before = known.map(|user| user.permissions.clone()).or(is_implicit.then_some(Permissions::ALL));
-        let permissions = self.permissions_after(edit, before).await?;
+        let permissions = permissions_after(edit, before.as_ref())?;
         let mut passwords = read_passwords(rules)?;
         if is_implicit && permissions == Permissions::ALL && passwords.is_open() {
             return Ok(None);
@@ -178,10 +176,7 @@ impl Accounts {
             return Err(Error::Conflict(LAST_ADMIN.into()));
         }
         // Every shard has a copy of the accounts.
-        if permissions.restrictions().is_some()
-            || removes_password
-            || passwords.added.is_some_and(|added| added.is_digest)
-        {
+        if permissions.patterns().is_some() {
             self.shards.check_floor(self.config.deadline()).await?;
         }
         let has_new_password = password.is_some();
@@ -197,65 +192,6 @@ impl Accounts {
             }
             _ => None,
         })
-    }
-
-    /// The permissions of a user after an edit.
-    async fn permissions_after(
-        &self,
-        edit: Edit<'_>,
-        before: Option<Permissions>,
-    ) -> Result<Permissions, Error> {
-        let stored = before.as_ref().map(AclUser::stored).unwrap_or_default();
-        let edited = read_rules(stored.clone(), edit.rules);
-        if edit.is_declared {
-            let forms = edited?.forms().map_err(Error::InvalidArgument)?;
-            let level = self.level_for_declared([&forms]).await?;
-            let permissions = forms.declared(before.as_ref(), level).map_err(Error::InvalidArgument)?;
-            forms.warn_if_narrowed(edit.name.as_str(), &permissions);
-            return Ok(permissions);
-        }
-        // Grants allow less than the same rules would as patterns. They stay until a rule asks for what they lack.
-        let narrowed = before.as_ref().filter(|before| is_narrowed(before));
-        if let (Some(before), Ok(edited)) = (&before, &edited)
-            && (narrowed.is_none() || !edit.rules.iter().any(|rule| asks_for_patterns(rule)))
-        {
-            if *edited == stored {
-                return Ok(before.clone());
-            }
-            if let (Some(_), Ok(granted)) = (narrowed, edited.granted()) {
-                return Ok(granted);
-            }
-        }
-        let level = self.shards.common_level(self.config.deadline()).await?;
-        let edited = match narrowed {
-            Some(before) if level >= Level::ACCESS => read_rules(AclUser::from(before), edit.rules)?,
-            _ => edited?,
-        };
-        let forms = edited.forms().map_err(Error::InvalidArgument)?;
-        let permissions = forms.at(level).map_err(Error::InvalidArgument)?;
-        forms.warn_if_narrowed(edit.name.as_str(), &permissions);
-        Ok(permissions)
-    }
-
-    /// The feature level for the users of the configuration. A server without peers first raises itself if one needs that.
-    pub(super) async fn level_for_declared(
-        &self,
-        users: impl IntoIterator<Item = &Forms>,
-    ) -> Result<Level, Error> {
-        let deadline = self.config.deadline();
-        let has_peers = self.node.peer_addresses().len() > 1 || self.node.is_sharded();
-        if !has_peers
-            && self.node.level() < Level::ACCESS
-            && users.into_iter().any(|forms| forms.granted.is_err())
-        {
-            self.node.raise_level(Level::ACCESS, deadline).await?;
-            self.node.barrier(Consistency::Linearizable, deadline).await?;
-            tracing::warn!(
-                level = %Level::ACCESS,
-                "the feature level was raised for an ACL rule of the configuration: version 0.6 can no longer open this data"
-            );
-        }
-        self.shards.common_level(deadline).await
     }
 
     /// The hash to store in place of `stored`. `None` if the password stays, so that its logins stay too.
@@ -305,6 +241,32 @@ impl Accounts {
         _ = self.node.barrier(Consistency::Linearizable, self.config.deadline()).await;
         Ok(id)
     }
+}
+
+/// The permissions of a user after an edit.
+fn permissions_after(edit: Edit<'_>, before: Option<&Permissions>) -> Result<Permissions, Error> {
+    let stored = before.map(AclUser::stored).unwrap_or_default();
+    let edited = read_rules(stored.clone(), edit.rules);
+    if edit.is_declared {
+        let forms = edited?.forms().map_err(Error::InvalidArgument)?;
+        let permissions = forms.declared(before);
+        forms.warn_if_narrowed(edit.name.as_str(), &permissions);
+        return Ok(permissions);
+    }
+    // Grants allow less than the same rules would as patterns. They stay until a rule asks for what they lack.
+    let narrowed = before.filter(|before| is_narrowed(before));
+    if let (Some(before), Ok(edited)) = (before, &edited)
+        && (narrowed.is_none() || !edit.rules.iter().any(|rule| asks_for_patterns(rule)))
+    {
+        if *edited == stored {
+            return Ok(before.clone());
+        }
+        if let (Some(_), Ok(granted)) = (narrowed, edited.granted()) {
+            return Ok(granted);
+        }
+    }
+    let edited = narrowed.map_or(edited, |before| read_rules(AclUser::from(before), edit.rules))?;
+    Ok(edited.forms().map_err(Error::InvalidArgument)?.exact)
 }
 
 /// Applies the rules that are not about passwords.

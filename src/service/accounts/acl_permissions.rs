@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `+@all`, `+@all -@admin`, `+@all -@admin -@write` | the role `admin`, `editor`, `reader` |
 //! | `~*` with all channels or none | that role on all keys |
-//! | other keys and channels | [`Reach::Patterns`]; below feature level 10, the grants that allow no more |
+//! | other keys and channels | [`Reach::Patterns`]; in older data, the grants that allow no more |
 //! | other command rules, `off` | the lowest role that serves, with [`Restrictions`] |
 //!
 //! Invariants: the permissions never allow more than the rules. A user with grants gets patterns only from other rules
@@ -15,33 +15,22 @@ use std::collections::BTreeSet;
 use super::acl_rules::{AclUser, rules_of};
 use crate::commands::{Flags, Spec, all, allows};
 use crate::model::{
-    Access, AllKeys, Channels, Grant, KeyPattern, Level, Modes, Pattern, Patterns, Permissions, Reach,
-    Restrictions, Role, Shape,
+    Access, AllKeys, Channels, Grant, KeyPattern, Modes, Pattern, Patterns, Permissions, Reach, Restrictions,
+    Role, Shape,
 };
 use crate::service::access::Forms;
 
 const NOT_A_PREFIX: &str = "a key pattern is neither an exact name nor a prefix such as app:*";
 
-const RAISE: &str = "run `kvorum cluster level raise` on each shard";
-
 impl Forms {
-    /// The form for a user whose rules are set, when the shards have `level`.
-    pub(super) fn at(&self, level: Level) -> Result<Permissions, String> {
-        if level >= Level::ACCESS {
-            return Ok(self.exact.clone());
-        }
-        let explain = |reason| format!("{reason}: that needs feature level {}, so {RAISE}", Level::ACCESS);
-        self.granted.as_ref().cloned().map_err(explain)
-    }
-
     /// The form for a user whom the configuration declares. Rules that have not changed leave its grants as they are.
-    pub(super) fn declared(&self, stored: Option<&Permissions>, level: Level) -> Result<Permissions, String> {
+    pub(super) fn declared(&self, stored: Option<&Permissions>) -> Permissions {
         let turned_on = |permissions| AclUser { is_on: true, ..AclUser::stored(permissions) }.granted();
         match (stored.filter(|stored| stored.patterns().is_none()), &self.granted) {
             (Some(stored), Ok(granted)) if stored == granted || turned_on(stored) == turned_on(granted) => {
-                Ok(granted.clone())
+                granted.clone()
             }
-            _ => self.at(level),
+            _ => self.exact.clone(),
         }
     }
 
@@ -50,24 +39,23 @@ impl Forms {
         let rights = |permissions: &Permissions| {
             (AclUser::from(permissions), permissions.patterns().is_some(), permissions.has_acl_rules())
         };
-        self.declared(Some(stored), Level::ACCESS).is_ok_and(|loaded| rights(&loaded) == rights(stored))
+        rights(&self.declared(Some(stored))) == rights(stored)
     }
 
-    /// Logs it if a user gets less from these rules than a new one would at the highest level.
+    /// Logs it if a user gets less from these rules than a new one would.
     pub(super) fn warn_if_narrowed(&self, user: &str, given: &Permissions) {
         if *given != self.exact && AclUser::from(given) != AclUser::from(&self.exact) {
             tracing::warn!(
                 user,
-                "this user has fewer channels or commands than its ACL rules name, as ACL LIST shows: {RAISE} if \
-                 its feature level is below {}, and then set the rules again with ACL SETUSER",
-                Level::ACCESS
+                "this user has fewer channels or commands than its ACL rules name, as ACL LIST shows: set the rules \
+                 again with ACL SETUSER"
             );
         }
     }
 }
 
 impl AclUser {
-    /// The error is the reason why no feature level has permissions for these rules.
+    /// The error is the reason why these rules have no permissions.
     pub(super) fn forms(&self) -> Result<Forms, String> {
         let granted = self.granted();
         let has_named_channels = !self.has_all_channels() && !self.channel_rules().is_empty();

@@ -10,7 +10,7 @@ use super::acl_rules::AclUser;
 use super::login::Accounts;
 use crate::auth::{Hidden, Password};
 use crate::commands::{is_absent, is_rule_name};
-use crate::model::{AccountChange, Level, PasswordHash, Permissions, Principal, User, UserName};
+use crate::model::{AccountChange, PasswordHash, Permissions, Principal, User, UserName};
 use crate::raft;
 use crate::service::access::{DeclaredUser, DeclaredUsers, Forms};
 use crate::service::error::Error;
@@ -75,8 +75,7 @@ impl Accounts {
     /// Stores these users in place of those that were declared before. Writes only differences.
     pub(crate) async fn store_declared_users(&self, declared: DeclaredUsers) -> Result<(), Error> {
         let Some(configured) = self.access.configured.get() else { return Ok(()) };
-        let level = self.level_for_declared(declared.values().map(|user| &user.forms)).await?;
-        let changes = self.differences(&declared, level).await?;
+        let changes = self.differences(&declared).await?;
         if !changes.is_empty() {
             self.shards.check_floor(self.config.deadline()).await?;
             self.change_accounts(&Principal::Node.into(), changes).await?;
@@ -122,9 +121,9 @@ impl Accounts {
         change
     }
 
-    async fn differences(&self, declared: &DeclaredUsers, level: Level) -> Result<Vec<AccountChange>, Error> {
+    async fn differences(&self, declared: &DeclaredUsers) -> Result<Vec<AccountChange>, Error> {
         self.look_at_accounts(|accounts, _| {
-            let wanted = wanted_users(accounts, declared, level)?;
+            let wanted = wanted_users(accounts, declared);
             for one in &wanted {
                 let Some(user) = declared.get(&one.name) else { continue };
                 user.forms.warn_if_narrowed(one.name.as_str(), &one.permissions);
@@ -140,12 +139,8 @@ impl Accounts {
 }
 
 /// The declared users, and those that they imply. Admins come first, so that there is one after each change.
-fn wanted_users(
-    accounts: &raft::Accounts,
-    declared: &DeclaredUsers,
-    level: Level,
-) -> Result<Vec<Wanted>, Error> {
-    let mut wanted = Wanted::of(accounts, declared, level)?;
+fn wanted_users(accounts: &raft::Accounts, declared: &DeclaredUsers) -> Vec<Wanted> {
+    let mut wanted = Wanted::of(accounts, declared);
     let default = Wanted::admin("default", PasswordHash::configured());
     // Stored users without `default` have closed the server, and it stays closed.
     let is_implied = match accounts.find_user(&default.name) {
@@ -164,16 +159,15 @@ fn wanted_users(
         wanted.push(Wanted::admin(SPARE_ADMIN, PasswordHash::declared()));
     }
     wanted.sort_by_key(|one| one.permissions != Permissions::ALL);
-    Ok(wanted)
+    wanted
 }
 
 impl Wanted {
-    fn of(accounts: &raft::Accounts, declared: &DeclaredUsers, level: Level) -> Result<Vec<Wanted>, Error> {
+    fn of(accounts: &raft::Accounts, declared: &DeclaredUsers) -> Vec<Wanted> {
         let wanted = |(name, user): (&UserName, &DeclaredUser)| {
             let stored = accounts.find_user(name).map(|stored| &stored.permissions);
-            let rejected = |reason| Error::InvalidArgument(format!("user {name}: {reason}"));
-            let permissions = user.forms.declared(stored, level).map_err(rejected)?;
-            Ok(Wanted { name: name.clone(), permissions, password: PasswordHash::declared() })
+            let permissions = user.forms.declared(stored);
+            Wanted { name: name.clone(), permissions, password: PasswordHash::declared() }
         };
         declared.iter().map(wanted).collect()
     }

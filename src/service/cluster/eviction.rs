@@ -41,10 +41,9 @@ impl EvictionAdmin {
         self.node.registry().eviction_rules().clone()
     }
 
-    /// Asks every shard. Fails if one is down, or below the floor.
+    /// Asks every shard. Fails if one is down.
     pub(crate) async fn view(&self, principal: &Principal) -> Result<EvictionView, Error> {
         self.access.knows(principal)?;
-        self.check_floor().await?;
         let shards = self.all_shards()?;
         let replies = try_join_all(
             shards.iter().map(|shard| self.shards.eviction(shard.as_ref(), self.config.deadline())),
@@ -129,11 +128,6 @@ impl EvictionAdmin {
         });
         try_join_all(waits).await?;
         self.view(&Principal::Node).await
-    }
-
-    /// Fails unless all shards know eviction classes.
-    pub(crate) async fn check_floor(&self) -> Result<(), Error> {
-        self.shards.check_floor(self.config.deadline()).await
     }
 
     /// Shard 0 comes first. `None` is this cluster, if it is no shard.

@@ -10,9 +10,7 @@ use tokio::time::{Instant, timeout_at};
 
 use super::strings::Keys;
 use crate::boxed::boxed;
-use crate::model::{
-    Command, Condition, Database, Key, Level, Listing, Mode, OrderedScan, Outcome, Transaction,
-};
+use crate::model::{Command, Condition, Database, Key, Listing, Mode, OrderedScan, Outcome, Transaction};
 use crate::raft::{Consistency, KeyScan};
 use crate::service::context::Requester;
 use crate::service::error::Error;
@@ -115,9 +113,9 @@ impl Keys {
         DeletePrefix { database, prefix, cursor }: DeletePrefix,
     ) -> Result<PrefixDeleted, Error> {
         let until = self.half_time();
-        // With this mode, `undo` finds the deletion in the log.
-        let level = boxed(self.shards.require_level(Level::ACCESS, "a listed deletion", until)).await;
-        let mode = level.map_or(Mode::Each, |()| Mode::Prefix(prefix.len() as u32));
+        // With this mode, `undo` finds the deletion in the log. A shard below the floor cannot store it.
+        let floor = boxed(self.shards.check_floor(until)).await;
+        let mode = floor.map_or(Mode::Each, |()| Mode::Prefix(prefix.len() as u32));
         let mut scan =
             KeyScan { database, prefix, cursor, limit: REMOVED_AT_ONCE, values: false, ..KeyScan::default() };
         let (mut keys, mut is_first) = (0, true);

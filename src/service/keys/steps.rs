@@ -3,7 +3,7 @@
 use super::batch::{Guesses, Planned, Step, StepDone};
 use super::strings::Keys;
 use crate::boxed::boxed;
-use crate::model::{Answer, Check, Level, Query, Timestamp};
+use crate::model::{Answer, Check, Query, Timestamp};
 use crate::raft::{Consistency, Reply};
 use crate::service::context::{Context, Requester};
 use crate::service::error::Error;
@@ -20,7 +20,7 @@ impl Keys {
         let context = &timed.context;
         self.shards.check_slots(steps.iter().map(|step| step.key().placed()))?;
         if steps.iter().any(|step| matches!(step, Step::Check(Check { value: Some(_), .. }))) {
-            boxed(self.shards.require_level(Level::ACCESS, "a check of a value", context.deadline)).await?;
+            boxed(self.shards.check_floor(context.deadline)).await?;
         }
         let first_key = steps.first().map(Step::key).cloned();
         let mut guesses = self.guess(context, &steps).await?;

@@ -102,9 +102,6 @@ impl Moves {
                 "{address} has another cluster secret: give all shards the same cluster.secret_file"
             )),
             Err(CallError::Refused(reason @ Rejection::Outdated)) => conflict(format!("{address}: {reason}")),
-            Err(CallError::Refused(Rejection::Malformed)) => {
-                conflict(format!("{address} runs a version without shards"))
-            }
             Err(CallError::Refused(reason)) => {
                 Err(Error::Unreachable(format!("{address} is not ready: {reason}")))
             }

@@ -20,7 +20,6 @@ use crate::boxed::{join_all, try_join_all};
 use crate::model::{Catalog, KeyScope, Operation, Outcome, Phase, Placement, Rule, Rules, Shard};
 use crate::raft::message::StatusRequest;
 use crate::service::error::Error;
-use crate::service::shards::require_floor;
 
 /// How long a shard may take to count its keys.
 const COUNT_TIMEOUT: Duration = Duration::from_secs(60);
@@ -123,11 +122,10 @@ impl Moves {
 
     async fn check_shards(&self, catalog: &Catalog) -> Result<(), Error> {
         let checks = catalog.shards.iter().map(|shard| async move {
-            let status = self.details(shard).await?;
-            if status.is_detached {
+            if self.details(shard).await?.is_detached {
                 return conflict(format!("shard {} must be readmitted first", shard.id));
             }
-            require_floor(&format!("shard {}", shard.id), &status)
+            Ok(())
         });
         try_join_all(checks).await.map(drop)
     }

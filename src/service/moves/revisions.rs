@@ -6,12 +6,13 @@
 //! A shard that has stored a proposal serves no key that it would lose. So the revision that it reports afterwards covers all
 //! their versions, whatever it writes later. A raise may be repeated, and does no harm if the proposal is withdrawn.
 //!
-//! Below level 10 no entry only raises the revision. A rule is then rejected if it needs a raise.
+//! A shard below the floor has no entry that only raises the revision. A rule is rejected if it needs a raise there.
 
 use super::catalog::{Moves, conflict};
 use crate::boxed::try_join_all;
-use crate::model::{Catalog, Level, Operation, Outcome, Shard, ShardId};
+use crate::model::{Catalog, Operation, Outcome, Shard, ShardId};
 use crate::service::error::Error;
+use crate::service::shards::require_floor;
 
 impl Moves {
     /// Call this once every shard has stored the proposal, and before the proposal takes effect.
@@ -25,8 +26,8 @@ impl Moves {
         try_join_all(raises).await.map(drop)
     }
 
-    /// The shards that gain keys from a shard with a higher revision, each with the revision that it needs. Fails if the
-    /// level of such a shard allows no raise.
+    /// The shards that gain keys from a shard with a higher revision, each with the revision that it needs. Fails if such a
+    /// shard is below the floor.
     pub(super) async fn needed_raises<'a>(
         &self,
         proposed: &'a Catalog,
@@ -46,14 +47,7 @@ impl Moves {
         for (shard, status) in all() {
             let highest = all().filter(|(from, _)| gives(from, shard)).map(|(_, from)| from.revision).max();
             let Some(revision) = highest.filter(|highest| *highest > status.revision) else { continue };
-            if status.level < u32::from(Level::ACCESS.0) {
-                return conflict(format!(
-                    "the rule would give keys to shard {}, where their versions would fall: it needs feature level {}, so \
-                     run `kvorum cluster level raise` on a node of each shard first",
-                    shard.id,
-                    Level::ACCESS
-                ));
-            }
+            require_floor(&format!("shard {}", shard.id), status)?;
             raises.push((shard, revision));
         }
         Ok(raises)

@@ -17,10 +17,6 @@ impl Route<'_> {
         calls: &[Call<'_>],
         job: Job<'_>,
     ) -> Result<Replies, Error> {
-        // A shard that is down copies the libraries later, and only if its level has them.
-        if let Err(error @ Error::Conflict(_)) = self.router.shards.check_floor(job.context.deadline).await {
-            return Err(error);
-        }
         let mut replies = self.run(&mut OnFirstShard { calls, job, needed: None }).await?;
         if replies.saw_change && job.terms.is_atomic || replies.status == Status::Aborted {
             return Ok(replies);

@@ -4,8 +4,8 @@ use bytes::Bytes;
 
 use super::positions::Watches;
 use crate::boxed::boxed;
+use crate::model::OrderedScan;
 use crate::model::limits::MAX_KEY_BYTES;
-use crate::model::{Level, OrderedScan};
 use crate::raft::{Consistency, KeyScan};
 use crate::service::analysis::check_delimiter;
 use crate::service::context::Requester;
@@ -24,9 +24,7 @@ impl Watches {
         let timed = self.keys.begin_scan(caller);
         let context = &timed.context;
         let (page, position, now) = if self.node.is_sharded() {
-            self.shards
-                .require_level(Level::ACCESS, "an ordered listing of shards", context.deadline)
-                .await?;
+            self.shards.check_floor(context.deadline).await?;
             boxed(self.router.route(context)?.list_in_order(&scan, consistency)).await?
         } else {
             let part = self.router.executor.list_in_order(context, &scan, consistency).await?;

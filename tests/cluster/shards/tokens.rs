@@ -3,11 +3,10 @@
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
-use kvorum::model::Level;
 use serde_json::{Value, json};
 
 use super::rig::{HIGH, LOW, accepted, add, fill, joined, places, post, rebalance, remove, shards};
-use crate::harness::cluster::{id, leader_of, one_history, raise_level, settled};
+use crate::harness::cluster::{id, leader_of, one_history, settled};
 use crate::harness::http::{Connection, Response};
 use crate::harness::link::Link;
 use crate::harness::stop::SetOnDrop;
@@ -101,33 +100,4 @@ fn tokens_rise_while_rules_and_leaders_change() {
         }
     });
     one_history(&nodes);
-}
-
-/// Goal: at the level of the last release, only a rule that would lower a token is rejected. It works after the raise.
-#[test]
-fn below_level_10_a_rule_that_would_lower_a_token_is_rejected() {
-    let places = [places(1), places(1)];
-    let held = [("cluster.max_level", &*Level::FLOOR.to_string())];
-    drop(
-        places
-            .each_ref()
-            .map(|shard| shard.try_begin(0, &held).join().expect("no panic").expect("it starts")),
-    );
-    let (_places, [mut first, second]) = joined(places);
-    fill(&mut Link::to_node(&mut first), 10, 1);
-    // A shard without hash slots gains no key.
-    place(&first, "together");
-    place(&first, "none");
-    rebalance(&first);
-    run_ahead(&mut first, LOW, 100);
-    rises_through(&first, || place(&first, "together"));
-
-    rises_through(&first, || {
-        let problem = try_place(&first, "none").problem(409, "conflict");
-        assert!(problem["detail"].to_string().contains("kvorum cluster level raise"), "{problem}");
-    });
-    assert_eq!(shards(&second)["rules"][0]["mode"], "together");
-    raise_level(&first);
-    raise_level(&second);
-    rises_through(&first, || place(&first, "none"));
 }

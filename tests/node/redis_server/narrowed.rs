@@ -1,23 +1,20 @@
-//! ACL rules below feature level 10, and the users that have been stored there.
+//! Users that were stored at feature level 9, where they got less than their ACL rules name.
 
 use std::fs;
+use std::process::Command;
 
 use super::server::Server;
-use crate::harness::http::Connection;
-use crate::harness::link::Link;
-use crate::harness::ports::free_port;
+use crate::harness::fixture::Fixture;
 
 const FILE: [&str; 1] = ["--aclfile users.acl"];
-const SHOP: &str = "user shop on >a ~shop:* &* +@all -@dangerous +slowlog\n";
 
-/// A server at level 9 with these users. Its next start supports level 10.
-fn at_level_9(users: &str) -> (Server, Link) {
-    let mut server = Server::new();
-    fs::write(server.path("users.acl"), users).unwrap();
-    server.set("KVORUM_CLUSTER__MAX_LEVEL", 9);
-    let admin = server.start(&FILE);
-    server.set("KVORUM_CLUSTER__MAX_LEVEL", 0);
-    (server, admin)
+/// A server with the volume that `tests/fixtures/record_narrowed.py` has recorded, and the rules of both its users.
+fn recorded() -> (Server, String) {
+    let (server, fixture) = (Server::new(), Fixture::unpack("narrowed-0.7.0"));
+    let copied =
+        Command::new("cp").arg("-a").arg(fixture.directory.path().join(".")).arg(server.path("")).status();
+    assert!(copied.unwrap().success());
+    (server, fixture.expected["rules"].as_str().unwrap().to_owned())
 }
 
 /// Whether a user has the channels and the command for admins that its rules name.
@@ -32,16 +29,11 @@ fn is_wide(server: &Server, login: &str) -> bool {
 /// Goal: a raise, a start, an unchanged file, a new password and other commands widen nobody. Setting the rules does.
 #[test]
 fn only_new_rules_widen_a_user() {
-    let (mut server, mut admin) = at_level_9(SHOP);
-    let own = "ACL SETUSER own reset on >a ~shop:* &* +@all -@dangerous +slowlog";
-    admin.check(&[(own, "OK")]);
-    server.assert_logged("kvorum cluster level raise");
-    for rule in ["~a*b", "%W~a", "resetchannels &news", "+config|get"] {
-        let reply = admin.call(&format!("ACL SETUSER own {rule}"));
-        assert!(reply.starts_with("-ERR") && reply.contains("kvorum cluster level raise"), "{rule}: {reply}");
-    }
+    let (mut server, rules) = recorded();
     server.start(&FILE);
-    server.administer(&["cluster", "level", "raise"]);
+    server.assert_logged("the data was raised");
+    server.assert_logged("set the rules again with ACL SETUSER");
+    assert_eq!(["shop a", "own a"].map(|login| is_wide(&server, login)), [false; 2]);
     let mut admin = server.start(&FILE);
     admin.check(&[
         ("ACL LOAD", "OK"),
@@ -58,48 +50,20 @@ fn only_new_rules_widen_a_user() {
     admin.check(&[("ACL SETUSER shop >b", "OK"), ("ACL SAVE", "OK"), ("ACL LOAD", "OK")]);
     assert!(!is_wide(&server, "shop b"));
 
-    fs::write(server.path("users.acl"), SHOP.replace(">a", ">c")).unwrap();
-    admin.check(&[("ACL LOAD", "OK"), (own, "OK")]);
+    fs::write(server.path("users.acl"), format!("user shop on >c {rules}\n")).unwrap();
+    admin.check(&[("ACL LOAD", "OK"), (&format!("ACL SETUSER own reset on >a {rules}"), "OK")]);
     assert_eq!(["shop c", "own a"].map(|login| is_wide(&server, login)), [false, true]);
     admin.check(&[("ACL SETUSER shop &* +slowlog", "OK")]);
     server.start(&FILE);
     assert!(is_wide(&server, "shop c"));
 }
 
-/// Goal: a server without peers stays at level 9, until its file has a rule that needs level 10.
+/// Goal: a rule that level 9 lacks works at the start that raises the level, and widens no other user.
 #[test]
-fn a_single_server_raises_itself_for_a_rule() {
-    let (mut server, _) = at_level_9(SHOP);
-    server.start(&FILE).check(&[("ACL SETUSER own ~a*b", "-ERR a key pattern")]);
-    fs::write(server.path("users.acl"), format!("{SHOP}user cache on >a ~*:cache +get\n")).unwrap();
+fn a_new_pattern_works_at_the_first_start() {
+    let (mut server, rules) = recorded();
+    let users = format!("user shop on >a {rules}\nuser cache on >a ~*:cache +get\n");
+    fs::write(server.path("users.acl"), users).unwrap();
     server.start(&FILE).check(&[("AUTH cache a", "OK"), ("GET a:cache", "nil"), ("GET a", "-NOPERM")]);
-    server.assert_logged("the feature level was raised");
     assert!(!is_wide(&server, "shop a"));
-}
-
-/// Goal: a member does not raise its cluster for a rule. It is not ready, and names the raise, until an admin has made it.
-#[test]
-fn a_member_waits_for_the_raise() {
-    let mut servers = [(); 2].map(|()| Server::new());
-    let [first, second, http] = [(); 3].map(|()| free_port());
-    servers[0].set("KVORUM_HTTP__LISTEN", http);
-    for (server, peer) in servers.iter_mut().zip([first, second]) {
-        server.set("KVORUM_PEER__LISTEN", peer);
-        server.set("KVORUM_CLUSTER__SEEDS", format!("{first},{second}"));
-        server.set("KVORUM_CLUSTER__MAX_LEVEL", 9);
-        server.spawn(&[]);
-    }
-    servers
-        .iter_mut()
-        .for_each(|server| server.wait_until(|server| server.log().contains("Ready to accept")));
-    for server in &mut servers {
-        server.set("KVORUM_CLUSTER__MAX_LEVEL", 0);
-        server.spawn(&["--user cache on >a ~*:cache +get"]);
-    }
-    let readiness = || Connection::open(http).send("GET", "/readyz", &[], b"").status;
-    servers[0].wait_until(|server| server.log().contains("kvorum cluster level raise"));
-    assert_eq!(readiness(), 503);
-    servers[0].administer(&["cluster", "level", "raise"]);
-    servers[0].wait_until(|_| readiness() == 200);
-    servers[0].connect().check(&[("AUTH cache a", "OK"), ("GET a:cache", "nil"), ("GET a", "-NOPERM")]);
 }

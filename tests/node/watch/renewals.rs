@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::support::{position, run, send};
 use crate::harness::Node;
-use crate::harness::layout::{Layout, alone, layouts};
+use crate::harness::layout::{Layout, layouts};
 
 /// The status of a batch that first checks the value of the lock.
 fn guarded(node: &Node, holder: &str, step: &Value) -> u16 {
@@ -35,13 +35,6 @@ fn a_check_of_the_value_outlasts_renewals() {
         let node = if node.layout == Layout::Single { node.restart() } else { node };
         assert_eq!(run(&node, 0, json!(["GET", "{job}done"])), "3");
     }
-}
-
-/// Goal: no entry that 0.6 cannot read reaches a log below level 10.
-#[test]
-fn a_check_of_the_value_needs_level_10() {
-    let (_directory, node) = alone(&[("cluster.max_level", "9")]);
-    assert_eq!(guarded(&node, "", &json!({ "op": "get", "key": "k" })), 409);
 }
 
 /// Goal: exactly the events that leave the content as it is are marked, and a watch can skip them.

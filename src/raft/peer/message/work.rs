@@ -83,7 +83,6 @@ pub(crate) struct ListReply {
     passed_percent: u32,
 }
 
-/// Needs feature level 10.
 #[derive(Clone, PartialEq, Message)]
 pub(crate) struct OrderedRequest {
     #[prost(message, required, tag = "1")]
