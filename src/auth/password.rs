@@ -9,7 +9,7 @@ use argon2::password_hash::phc;
 use argon2::{Argon2, PasswordHasher, PasswordVerifier};
 use sha2::{Digest, Sha256};
 use subtle::ConstantTimeEq;
-use unicode_normalization::{UnicodeNormalization, is_nfd};
+use unicode_normalization::UnicodeNormalization;
 
 use super::hidden::Hidden;
 use super::secret::Secret;
@@ -101,9 +101,7 @@ impl Password {
 
     /// The hash to store. Slow: see the module.
     pub(crate) fn hash(&self) -> PasswordHash {
-        // NFD stays as typed, so that members of a version that compares bytes accept it too.
-        let typed = &self.0.0;
-        let text = if is_nfd(typed) { typed.clone() } else { typed.nfc().collect() };
+        let text: String = self.0.0.nfc().collect();
         let hash = Argon2::default().hash_password(text.as_bytes());
         let hash: phc::PasswordHash = hash.expect("the parameters are valid and the system has random bytes");
         PasswordHash::new(hash.to_string()).expect("a hash of Argon2 is short")
@@ -170,16 +168,14 @@ mod tests {
         assert!(!password("correct horse").is(Some(&odd)));
     }
 
-    /// Goal: a hash of text that was never normalised still matches that text, and a hash of decomposed text matches
-    /// byte for byte.
+    /// Goal: a stored hash of text that was never normalised still matches that text.
     #[test]
-    fn hashes_are_compatible_with_versions_that_compare_bytes() {
-        let mixed = "gr\u{fc}n Ko\u{308}ln";
-        let old: phc::PasswordHash = Argon2::default().hash_password(mixed.as_bytes()).expect("a hash");
-        assert!(password(mixed).is(PasswordHash::new(old.to_string()).as_ref()));
-        let decomposed = password("gru\u{308}n Ko\u{308}ln");
-        let new = phc::PasswordHash::new(decomposed.hash().as_str()).expect("a hash");
-        assert!(Argon2::default().verify_password(decomposed.as_bytes(), &new).is_ok());
+    fn hashes_of_earlier_versions_match() {
+        for typed in ["gr\u{fc}n Ko\u{308}ln", "gru\u{308}n Ko\u{308}ln"] {
+            let old: phc::PasswordHash = Argon2::default().hash_password(typed.as_bytes()).expect("a hash");
+            assert!(password(typed).is(PasswordHash::new(old.to_string()).as_ref()), "{typed}");
+            assert!(password(typed).is(Some(&password(typed).hash())), "{typed}");
+        }
     }
 
     /// Goal: an unknown user costs as much as a known one.

@@ -327,7 +327,7 @@ impl Replies {
         let Token::Error(text) = Tokens(self.bytes.get(start..)?).next()? else { return None };
         let failure = Failure::new(String::from_utf8_lossy(text).into_owned());
         let known = self.failures.binary_search_by_key(&start, |(at, _)| *at).map(|n| self.failures[n].1);
-        // The errors of a script or of an older node have no code. A script may name any state of the node.
+        // The errors of a script have no code. A script may name any state of the node.
         let code = known.unwrap_or_else(|_| match Code::from_reply(failure.word()) {
             Code::NoLeader | Code::Unavailable | Code::OutOfDisk | Code::UnknownOutcome => failure.code,
             code => code,

@@ -90,8 +90,6 @@ pub(crate) struct ClusterTime {
     voters_offset_ms: AtomicI64,
     /// Whether this process has led, or has had a stamp of a leader.
     is_current: AtomicBool,
-    /// Whether the last leader has kept the offset. An older version does not.
-    is_agreed: AtomicBool,
     /// Notified when the offset has changed.
     pub(crate) offset_changed: Notify,
 }
@@ -170,7 +168,6 @@ impl ClusterTime {
             state: Mutex::default(),
             voters_offset_ms: AtomicI64::new(0),
             is_current: AtomicBool::new(false),
-            is_agreed: AtomicBool::new(false),
             offset_changed: Notify::new(),
         }
     }
@@ -192,7 +189,7 @@ impl ClusterTime {
 
     /// The offset of the voters, if a leader has told it.
     pub(crate) fn agreed_offset(&self) -> Option<ClockOffset> {
-        self.is_agreed.load(Acquire).then(|| self.voters_offset())
+        self.is_current().then(|| self.voters_offset())
     }
 
     /// This node's wall clock, unless it differs from those of the voters.
@@ -202,13 +199,12 @@ impl ClusterTime {
         agreed.filter(|agreed| !ClockOffset::between(own, *agreed).is_zero()).unwrap_or(own)
     }
 
-    /// Takes the offset of a leader, after its stamp. It is `None` from an older version, which converts no times.
-    pub(crate) fn note_offset(&self, offset: Option<ClockOffset>) {
-        let millis = offset.unwrap_or_default().millis();
+    /// Takes the offset of a leader, after its stamp.
+    pub(crate) fn note_offset(&self, offset: ClockOffset) {
+        let millis = offset.millis();
         if self.voters_offset_ms.swap(millis, Relaxed) != millis {
             self.offset_changed.notify_one();
         }
-        self.is_agreed.store(offset.is_some(), Release);
         self.is_current.store(true, Release);
     }
 
@@ -306,7 +302,7 @@ impl ClusterTime {
         let gap_to = |millis: i64| gap(i128::from(millis) * 1_000_000, &offsets, voters.len() / 2 + 1);
         let last = self.voters_offset();
         let offset = renewed(last, gap_to(last.millis()));
-        self.note_offset(Some(offset));
+        self.note_offset(offset);
         let goal =
             now + gap_to(if offset.millis().unsigned_abs() > MAX_SLEWED_MS { offset.millis() } else { 0 });
         let ppm = (goal - now) * 1_000_000 / SLEW_HORIZON.as_nanos() as i128;

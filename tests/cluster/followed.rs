@@ -200,30 +200,6 @@ fn a_first_start_waits_for_a_valid_file() {
     assert_eq!(setting(&node, "max_keys"), 7);
 }
 
-/// Goal: the chart of 0.6 names `lru` in its own file. A return to that file keeps the policy of an admin, and the same
-/// line applies when a user adds it.
-#[test]
-fn only_the_line_of_a_user_changes_the_policy() {
-    let places = with_settings(1, "max_keys = 5");
-    places.write(0, "old-chart", "max_keys = 5\neviction = 'lru'");
-    let with_old_chart = || {
-        let path = places.file(0, "old-chart").display().to_string();
-        let node = places.0.try_begin_with(0, &[("KVORUM_SETTINGS_FILE", path)]).join().unwrap().unwrap();
-        await_ready(&node);
-        node
-    };
-    let node = with_old_chart();
-    assert_eq!(setting(&node, "eviction"), "lru");
-    run(&node, &["cluster", "settings", "--eviction=noeviction"]);
-    node.terminate();
-    let [node] = places.start([0]);
-    node.terminate();
-    assert_eq!(setting(&with_old_chart(), "eviction"), "noeviction");
-    let [node] = places.start([0]);
-    places.write(0, "settings", "max_keys = 5\neviction = 'lru'");
-    wait_for_value("the policy of the user", json!("lru"), || setting(&node, "eviction"));
-}
-
 /// Goal: a setting that leaves the file gets its earlier value, also after a restart and a second change. It stays if it has
 /// no earlier value, or if an admin has changed it. A paused file takes nothing back.
 #[test]

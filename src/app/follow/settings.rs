@@ -22,7 +22,7 @@ use crate::app::settings_file::read;
 use crate::config::{Config, SettingsFile};
 use crate::disk::Real;
 use crate::kubernetes::{ApiServer, Pod};
-use crate::model::{Assignment, Policy, Principal, SETTINGS, SettingsChange, Storage, sha1_hex};
+use crate::model::{Assignment, Principal, SETTINGS, SettingsChange, Storage, sha1_hex};
 use crate::raft::Node;
 use crate::service::{FollowedFile, Kv};
 
@@ -32,7 +32,7 @@ const FIRST_FILE: &str = "first-file";
 /// The key of the record for the uid of the StatefulSet under which the limits were last applied.
 const STATEFUL_SET: &str = "stateful-set";
 
-/// The keys of the record for the policy, and for the path of a file that names none.
+/// The key of the record for the policy. Version 0.7 records `lru` for a file without one, and adds the second key.
 const POLICY: &str = "eviction";
 const NO_POLICY: &str = "file-without-policy";
 
@@ -137,8 +137,10 @@ impl FollowedSettings {
     async fn apply_file(&mut self, kv: &Kv, record: &mut Record, file: &SettingsFile) -> Result<(), String> {
         let is_in_file = |label: &str| file.assignments.iter().any(|(setting, _)| setting.label() == label);
         record.retain(|key, _| is_in_file(key) || SETTINGS.iter().all(|setting| setting.label() != key));
+        if record.remove(NO_POLICY).is_some() {
+            record.remove(POLICY);
+        }
         let (_, policy) = SettingsChange::of(&file.assignments);
-        self.record_default_policy(record, policy);
         if let Some(policy) = policy {
             settle_briefly(|| kv.settings.name_policy(policy)).await?;
         }
@@ -158,19 +160,6 @@ impl FollowedSettings {
             errors.extend(self.revert(kv, record, file).await.err());
         }
         if errors.is_empty() { Ok(()) } else { Err(errors.join("; ")) }
-    }
-
-    /// Records a file without a policy as one with `lru`. The chart of 0.6 has that line by default, so after a rollback
-    /// it would be new, and replace the policy of an admin. It is new only if it appears in the same file.
-    fn record_default_policy(&self, record: &mut Record, policy: Option<Policy>) {
-        let path = self.path.display().to_string();
-        let lru = Policy::Lru.name();
-        if policy.is_none() {
-            record.insert(POLICY.to_owned(), lru.to_owned());
-            record.insert(NO_POLICY.to_owned(), path);
-        } else if record.remove(NO_POLICY) == Some(path) {
-            record.retain(|key, value| key != POLICY || value != lru);
-        }
     }
 
     async fn find_stateful_set(&mut self, record: &Record) {

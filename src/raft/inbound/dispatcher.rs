@@ -492,7 +492,7 @@ pub(super) fn note(barrier: &ReadBarrier, append: &message::Append) {
     barrier.hard_state.election_timer.note_leader();
     if let Some(stamp_ms) = append.stamp_ms {
         barrier.time.note_leader_stamp(Timestamp(stamp_ms));
-        barrier.time.note_offset(append.clock_offset_ms.map(ClockOffset::from_millis));
+        barrier.time.note_offset(ClockOffset::from_millis(append.clock_offset_ms()));
     }
     if append.entries.is_empty() {
         barrier.leader.roster.set_quorum_lost(append.quorum_lost);

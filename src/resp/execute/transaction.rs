@@ -14,7 +14,7 @@ use super::queued::Queued;
 use crate::boxed::boxed;
 use crate::commands::{Call, Control, Failure, Output, Request, Spec, Status, Terms};
 use crate::model::limits::{MAX_RESULT_BYTES, MAX_TRANSACTION_COMMANDS, MAX_VALUE_BYTES};
-use crate::model::{Key, Version};
+use crate::model::Key;
 use crate::resp::control;
 use crate::resp::session::{Queue, Session, Watched, note};
 use crate::resp::wire::WORD_BYTES;
@@ -138,8 +138,7 @@ async fn note_versions(session: &mut Session, request: &Request<'_>) -> Result<(
     session.watched.swaps.entry(request.database).or_insert(kv.last_swap(request.database));
     for (key, seen) in keys.into_iter().zip(sightings) {
         let version = seen.version;
-        session.watched.can_return |=
-            version == Version::ABSENT || kv.shards.can_swap_elsewhere(key.database());
+        session.watched.can_return |= kv.shards.can_swap_elsewhere(key.database());
         let first = session.watched.versions.entry(key).or_insert_with_key(|key| {
             session.watched.name_bytes += key.as_bytes().len();
             seen

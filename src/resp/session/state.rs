@@ -157,8 +157,7 @@ pub(crate) struct Watched {
     pub(crate) name_bytes: usize,
     /// Whether a WATCH failed. Then EXEC runs nothing: a client that pipelines has not seen the error yet.
     pub(crate) is_broken: bool,
-    /// Whether one of them can change and have its version again: another shard can swap it, or it was absent, which an
-    /// older leader does not follow up.
+    /// Whether one of them can change and have its version again, because another shard can swap it.
     pub(crate) can_return: bool,
     /// Whether a later command has seen one at another version.
     pub(crate) has_changed: bool,

@@ -16,7 +16,7 @@ use crate::service::shards::reply_of;
 /// A key as WATCH has seen it.
 pub(crate) struct Sighting {
     pub(crate) version: Version,
-    /// `None` for a present key, and from a shard of an older version.
+    /// `None` for a present key.
     pub(crate) absence: Option<Absence>,
     _tracked: Option<TrackedKey>,
 }

@@ -53,7 +53,7 @@ pub(crate) struct ShardStatus {
     pub(crate) bytes: u64,
     /// 0 for no limit.
     pub(crate) max_bytes: u64,
-    /// `None` from a shard of version 0.6.
+    /// `None` if only a newer version knows its policy.
     pub(crate) limits: Option<StoreLimits>,
     staged_bytes: u64,
 }

@@ -105,12 +105,7 @@ impl Router {
         };
         let count = |reply| match reply {
             ShardReply::Count(uses) => Ok(Some(uses)),
-            reply => match only(decode(reply)?)?.answer {
-                Answer::Value(None) => Ok(None),
-                _ => Err(Error::Conflict(
-                    "the shard of this key runs version 0.6, which reports no reads".into(),
-                )),
-            },
+            reply => decode(reply).map(|_| None),
         };
         self.on_owner(context, || keys_of([query]), here, call, count).await
     }

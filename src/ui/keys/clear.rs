@@ -39,7 +39,6 @@ struct ClearPage {
     back: String,
     /// The address of all keys of the database.
     all: String,
-    /// `None` while the feature level has only one.
     database: Database,
 }
 

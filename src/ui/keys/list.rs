@@ -152,7 +152,7 @@ pub(in crate::ui) struct Choice {
 }
 
 impl Choice {
-    /// All databases; none while the feature level has only one.
+    /// All databases.
     pub(in crate::ui) fn all(kv: &Kv, principal: &Principal) -> Vec<Choice> {
         let counts = kv.databases(principal).unwrap_or_default();
         let shard = kv.shards.is_split().then(|| kv.shards.shard_id());

@@ -243,3 +243,18 @@ fn a_swap_needs_one_shard_for_both_databases() {
     ]);
     link.check(&[("SELECT 4", "OK"), ("DBSIZE", "200")]);
 }
+
+/// Goal: a watched key has its version again after two swaps, which the node of the client does not apply.
+#[test]
+fn a_swap_on_another_shard_that_the_client_has_seen_fails_exec() {
+    let (_places, [mut first, mut second]) = pair();
+    place(&first, json!({ "mode": "together" }));
+    let [mut other, mut watcher] = [&mut first, &mut second].map(Link::to_node);
+    watcher.check(&[("RPUSH q job", "1"), ("WATCH q", "OK")]);
+    other.check(&[("SWAPDB 0 1", "OK")]);
+    watcher.check(&[("LLEN q", "0")]);
+    other.check(&[("SWAPDB 0 1", "OK")]);
+    assert_eq!(exec(&mut watcher, &["LPOP q"]), "nil");
+    watcher.check(&[("WATCH q", "OK"), ("LLEN q", "1")]);
+    assert_eq!(exec(&mut watcher, &["LPOP q"]), "[job]");
+}

@@ -52,7 +52,6 @@ pub(crate) struct BatchMessage {
     reports_reads: bool,
     #[prost(uint32, tag = "31")]
     victims: u32,
-    /// An older leader ignores them.
     #[prost(message, repeated, tag = "32")]
     absences: Vec<AbsenceMessage>,
 }

@@ -106,7 +106,7 @@ pub(crate) struct Append {
     /// The follower holds a read lease, so it should send a receipt before it syncs.
     #[prost(bool, tag = "7")]
     pub(crate) wants_receipt: bool,
-    /// The wall clocks of the voters minus cluster time. An older version neither sends nor reads it.
+    /// The wall clocks of the voters minus cluster time. Version 0.7 needs the field even if it is 0.
     #[prost(sint64, optional, tag = "8")]
     pub(crate) clock_offset_ms: Option<i64>,
 }

@@ -249,13 +249,13 @@ pub(crate) struct StatusReply {
     /// The hash of its eviction rules; 0 if it has never had any.
     #[prost(fixed64, tag = "26")]
     pub(crate) eviction_rules: u64,
-    /// It changes with the content of the store; 0 from a version without scheduled backups.
+    /// It changes with the content of the store.
     #[prost(fixed64, tag = "27")]
     pub(crate) fingerprint: u64,
     /// The reason why scheduled backups fail. It is empty if they work, and absent if the responder does not know.
     #[prost(string, optional, tag = "28")]
     pub(crate) backup_failure: Option<String>,
-    /// The number of its eviction policy. Version 0.6 sends none.
+    /// The number of its eviction policy. Version 0.7 needs the field even if it is 0.
     #[prost(uint32, optional, tag = "29")]
     pub(crate) policy: Option<u32>,
     /// Whether nobody has named that policy.
@@ -309,7 +309,7 @@ pub(crate) struct GoneReply {
     pub(crate) at_ms: u64,
     #[prost(uint64, tag = "4")]
     pub(crate) ago_ms: u64,
-    /// The eviction class of an evicted key. Empty otherwise, and from a version without classes.
+    /// The eviction class of an evicted key. Empty otherwise.
     #[prost(string, tag = "5")]
     pub(crate) class: String,
     /// The author of a deletion or a flush. The node that has asked shows it only to admins.

@@ -29,10 +29,10 @@ pub(crate) struct Work {
     /// Whether the keys count as used in the LRU order.
     #[prost(bool, tag = "4")]
     pub(crate) is_use: bool,
-    /// Asks how often the key was read, in place of its value. Version 0.6 ignores this.
+    /// Asks how often the key was read, in place of its value.
     #[prost(bool, tag = "5")]
     pub(crate) wants_uses: bool,
-    /// Whether the read is that of a WATCH. An older shard ignores it.
+    /// Whether the read is that of a WATCH.
     #[prost(bool, tag = "6")]
     pub(crate) is_watch: bool,
 }
