@@ -6,7 +6,7 @@ use kvorum::model::Level;
 use serde_json::Value;
 
 use super::shards::rig::{self, HIGH, LOW};
-use super::upgrade::{floor_release, released};
+use super::upgrade::{BELOW_FLOOR, released};
 use crate::harness::cluster::{Cluster, await_ready};
 use crate::harness::link::Link;
 use crate::harness::{Node, PROGRAM, eventually, program};
@@ -32,19 +32,10 @@ struct Installation {
 #[test]
 #[ignore = "needs the last release in KVORUM_RELEASED_BIN: `.ci/run full` runs it"]
 fn users_and_tokens_keep_their_rights() {
-    keep_rights(&released());
-}
-
-/// Goal: the same holds for the accounts of 0.6.
-#[test]
-#[ignore = "needs version 0.6 in KVORUM_FLOOR_BIN: `.ci/run full` runs it"]
-fn accounts_of_the_floor_release_keep_their_rights() {
-    keep_rights(&floor_release());
-}
-
-fn keep_rights(release: &str) {
+    let release = &*released();
     let mut all = Installation::start(release);
-    all.check();
+    // This restart removes `cluster.max_level`.
+    all.roll(release, BELOW_FLOOR);
     for program in [PROGRAM, release, PROGRAM] {
         all.roll(program, Level::FLOOR);
     }
@@ -62,12 +53,12 @@ fn keep_rights(release: &str) {
 }
 
 impl Installation {
-    /// Starts two even shards of this release at the floor, and creates the accounts there.
+    /// Starts two even shards of this release below the floor, and creates the accounts there.
     fn start(release: &str) -> Installation {
         let places = [rig::places(3), rig::places(1)];
-        let floor = Level::FLOOR.to_string();
+        let level = BELOW_FLOOR.to_string();
         let starting =
-            PLACES.map(|(shard, n)| begin(&places[shard], n, release, &[("cluster.max_level", &floor)]));
+            PLACES.map(|(shard, n)| begin(&places[shard], n, release, &[("cluster.max_level", &level)]));
         let nodes = Vec::from(starting.map(|node| node()));
         rig::add(&nodes[0], &places[1]);
         rig::rebalance(&nodes[0]);

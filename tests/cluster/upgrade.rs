@@ -5,7 +5,7 @@ use std::net::TcpStream;
 use std::process::Command;
 
 use kvorum::model::Level;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::followed::{Followers, setting};
 use super::load::{Load, nothing_is_lost};
@@ -16,8 +16,10 @@ use crate::harness::cluster::{
 use crate::harness::link::Link;
 use crate::harness::{Node, PATIENCE, PROGRAM, eventually};
 
-/// The levels at which the last release serves.
-const RELEASED_LEVELS: [u16; 2] = [10, 9];
+/// The lower level at which the last release serves.
+pub(super) const BELOW_FLOOR: Level = Level(Level::FLOOR.0 - 1);
+
+const RELEASED_LEVELS: [u16; 2] = [Level::FLOOR.0, BELOW_FLOOR.0];
 
 fn transfer(nodes: &[Node], next: usize) {
     eventually("it leads", || {
@@ -30,9 +32,18 @@ pub(super) fn released() -> String {
     std::env::var("KVORUM_RELEASED_BIN").expect("the path of the released program")
 }
 
-/// The release of [`Level::FLOOR`].
-pub(super) fn floor_release() -> String {
-    std::env::var("KVORUM_FLOOR_BIN").expect("the path of version 0.6")
+/// Starts node `n` with this program and further settings. It may not be ready yet.
+fn start_as(places: &Cluster, n: usize, program: &str, settings: &[(&str, &str)]) -> Node {
+    let starting = places.try_begin_as(Command::new(program), places.path(n), places.peers[n], settings);
+    starting.join().expect("no panic").expect("it starts")
+}
+
+/// Raises the cluster of a node of the last release to the floor.
+fn raise_to_floor(node: &Node) {
+    eventually("the level is raised", || {
+        node.client(&["cluster", "level", "raise", &Level::FLOOR.to_string()]);
+        (cluster(node)["level"] == Level::FLOOR.0).then_some(())
+    });
 }
 
 /// Starts three nodes, each with its program and further settings.
@@ -124,35 +135,52 @@ fn roll_under_load(places: &Cluster, release: &str, mut nodes: Vec<Node>) {
 #[test]
 #[ignore = "needs the last release in KVORUM_RELEASED_BIN: `.ci/run full` runs it"]
 fn an_upgrade_and_a_rollback_apply_only_changed_settings() {
-    apply_changed_settings(&released());
-}
-
-fn apply_changed_settings(release: &str) {
+    let release = &*released();
     let places = Followers(Cluster::of(1, 1).with("cluster.max_level", &Level::FLOOR.to_string()));
     let steps = [(PROGRAM, 7, 7), (release, 7, 9), (PROGRAM, 7, 9), (release, 8, 8), (PROGRAM, 6, 6)];
     for (program, in_file, expected) in steps {
         places.write(0, "settings", &format!("max_keys = {in_file}"));
-        let mut command = Command::new(program);
-        command.envs(places.variables(0));
-        let starting = places.0.try_begin_as(command, places.0.path(0), places.0.peers[0], &[]);
-        let node = starting.join().expect("no panic").expect("it starts");
-        await_ready(&node);
+        let node = follow(&places, program);
         assert_eq!(setting(&node, "max_keys"), expected, "{program} with {in_file} in the file");
         assert!(node.client(&["cluster", "settings", "--max-keys=9"]).status.success());
         assert_eq!(node.terminate().status, Some(0));
     }
 }
 
+/// Goal: a file without a policy keeps that of an admin in both versions. A policy that comes with the upgrade applies.
+#[test]
+#[ignore = "needs the last release in KVORUM_RELEASED_BIN: `.ci/run full` runs it"]
+fn an_upgrade_and_a_rollback_keep_the_policy() {
+    let (places, release) = (Followers(Cluster::of(1, 1)), &*released());
+    places.write(0, "settings", "max_keys = 7");
+    assert!(follow(&places, release).client(&["cluster", "settings", "--eviction=lfu"]).status.success());
+    for program in [PROGRAM, release] {
+        assert_eq!(setting(&follow(&places, program), "eviction"), "lfu", "{program}");
+    }
+    places.write(0, "settings", "max_keys = 7\neviction = 'lru'");
+    let node = follow(&places, PROGRAM);
+    assert_eq!(setting(&node, "eviction"), "lru");
+    assert!(node.client(&["cluster", "settings", "--eviction=lfu"]).status.success());
+    assert_eq!(node.terminate().status, Some(0));
+    assert_eq!(setting(&follow(&places, release), "eviction"), "lfu");
+}
+
+/// Starts a single node that follows its settings file.
+fn follow(places: &Followers, program: &str) -> Node {
+    let mut command = Command::new(program);
+    command.envs(places.variables(0));
+    let starting = places.0.try_begin_as(command, places.0.path(0), places.0.peers[0], &[]);
+    let node = starting.join().expect("no panic").expect("it starts");
+    await_ready(&node);
+    node
+}
+
 /// Goal: a node of either version lists and kills a client of the other.
 #[test]
 #[ignore = "needs the last release in KVORUM_RELEASED_BIN: `.ci/run full` runs it"]
 fn clients_of_either_version_are_within_reach() {
-    reach_clients(&released());
-}
-
-fn reach_clients(release: &str) {
     let places = Cluster::of(2, 2).with("resp.listen", "127.0.0.1:0");
-    let old = places.try_begin_as(Command::new(release), places.path(0), places.peers[0], &[]);
+    let old = places.try_begin_as(Command::new(released()), places.path(0), places.peers[0], &[]);
     let mut nodes =
         [places.try_begin(1, &[]), old].map(|node| node.join().expect("no panic").expect("it starts"));
     nodes.iter().for_each(await_ready);
@@ -221,6 +249,8 @@ fn upgrade_two_shards(release: &str, level: u16) {
     shards.serve();
 
     shards.roll(0, PROGRAM);
+    // Keys move only between shards of one level.
+    raise_to_floor(&shards.nodes[1][0]);
     rig::remove(&shards.nodes[0][0], 1);
     rig::add(&shards.nodes[0][0], &shards.places[1]);
     let keys = rig::column(&rig::rebalance(&shards.nodes[0][0]), "keys");
@@ -244,28 +274,18 @@ fn upgrade_two_shards(release: &str, level: u16) {
 #[test]
 #[ignore = "needs the last release in KVORUM_RELEASED_BIN: `.ci/run full` runs it"]
 fn a_move_outlasts_an_upgrade_and_a_rollback() {
-    move_through_an_upgrade(&released(), &[(10, 0), (9, 1)]);
-}
-
-/// Each case has a level, and the shard that is upgraded first.
-fn move_through_an_upgrade(release: &str, cases: &[(u16, usize)]) {
     const KEYS: usize = 4_000;
-    for &(level, first) in cases {
+    let release = &*released();
+    // Each case has a level, and the shard that is upgraded first.
+    for (level, first) in [(Level::FLOOR.0, 0), (BELOW_FLOOR.0, 0), (BELOW_FLOOR.0, 1)] {
         let mut shards = Shards::start(release, level);
         rig::fill(&mut Link::to_node(&mut shards.nodes[0][0]), KEYS, 1_000);
         rig::add(&shards.nodes[0][0], &shards.places[1]);
         rig::rebalance_slowly(&shards.nodes[0][0]);
-        // A source on 0.6 gives the move up if it begins an attempt after the target has raised its level.
-        let is_given_up = |all: &Value| {
-            level < 9 && first == 1 && all["failure"] == "shards 0 and 1 have different feature levels"
-        };
         shards.roll(first, PROGRAM);
         let all = rig::shards(&shards.nodes[0][0]);
-        assert!(all["moves"] != json!([]) || is_given_up(&all), "level {level}: {all}");
+        assert!(all["moves"] != json!([]), "level {level}: {all}");
         shards.roll(1 - first, PROGRAM);
-        if is_given_up(&rig::shards(&shards.nodes[0][0])) {
-            rig::rebalance_slowly(&shards.nodes[0][0]);
-        }
         shards.roll(first, release);
         let all = rig::at_rest(&shards.nodes[0][0]);
         assert!(all["failure"].is_null() && rig::column(&all, "keys")[1] > 1_000, "level {level}: {all}");
@@ -303,8 +323,7 @@ impl Shards {
         for n in 0..3 {
             let (places, nodes) = (&self.places[shard], &mut self.nodes[shard]);
             assert_eq!(nodes.remove(n).terminate().status, Some(0));
-            let starting = places.try_begin_as(Command::new(program), places.path(n), places.peers[n], &[]);
-            nodes.insert(n, starting.join().expect("no panic").expect("it starts"));
+            nodes.insert(n, start_as(places, n, program, &[]));
             await_ready(&nodes[n]);
             settled(&nodes[n], 3, 3);
             transfer(nodes, n);

@@ -1,23 +1,14 @@
 //! The cluster secret in a mixed cluster.
 
-use std::process::Command;
-
-use super::{raise_level, released, transfer};
+use super::{
+    BELOW_FLOOR, RELEASED_LEVELS, raise_level, released, start_as, start_released, start_three, transfer,
+};
 use crate::harness::cluster::{Cluster, await_ready, serves, settled};
 use crate::harness::{Node, PROGRAM};
 use crate::secrets::rig::with_secret;
 
-/// Starts the first nodes, each with its program.
-pub(super) fn start<const N: usize>(places: &Cluster, programs: [&str; N]) -> Vec<Node> {
-    let begin =
-        |n: usize| places.try_begin_as(Command::new(programs[n]), places.path(n), places.peers[n], &[]);
-    let starting = Vec::from_iter((0..N).map(begin));
-    let nodes = starting.into_iter().map(|node| node.join().expect("no panic").expect("it starts"));
-    nodes.inspect(await_ready).collect()
-}
-
 /// Stops node `n`, and starts `program` in its place after `meanwhile`.
-pub(super) fn replace(
+fn replace(
     places: &Cluster,
     nodes: &mut Vec<Node>,
     n: usize,
@@ -26,8 +17,7 @@ pub(super) fn replace(
 ) {
     assert_eq!(nodes.remove(n).terminate().status, Some(0));
     meanwhile(nodes);
-    let starting = places.try_begin_as(Command::new(program), places.path(n), places.peers[n], &[]);
-    nodes.insert(n, starting.join().expect("no panic").expect("it starts"));
+    nodes.insert(n, start_as(places, n, program, &[]));
     await_ready(&nodes[n]);
     settled(&nodes[n], nodes.len(), nodes.len());
 }
@@ -37,12 +27,14 @@ pub(super) fn replace(
 #[test]
 #[ignore = "needs the last release in KVORUM_RELEASED_BIN: `.ci/run full` runs it"]
 fn a_cluster_with_a_secret_upgrades_and_rolls_back() {
-    upgrade_with_a_secret(&released());
+    for level in RELEASED_LEVELS {
+        upgrade_with_a_secret(&released(), level);
+    }
 }
 
-pub(super) fn upgrade_with_a_secret(release: &str) {
+fn upgrade_with_a_secret(release: &str, level: u16) {
     let places = with_secret(Cluster::of(3, 3)).with("wal.keep_bytes", "0");
-    let mut nodes = start(&places, [release; 3]);
+    let mut nodes = start_released(&places, release, level);
     for program in [PROGRAM, release, PROGRAM] {
         for n in 0..3 {
             replace(&places, &mut nodes, n, program, |others| {
@@ -60,19 +52,23 @@ pub(super) fn upgrade_with_a_secret(release: &str) {
     serves(&nodes, "raised");
 }
 
-/// Goal: both versions create a cluster together, and a rollout that empties each directory completes.
+/// Goal: a rollout that empties each directory completes in a cluster that both versions have created together, and in one
+/// below the floor.
 #[test]
 #[ignore = "needs the last release in KVORUM_RELEASED_BIN: `.ci/run full` runs it"]
 fn a_rollout_without_volumes_completes() {
-    roll_out_without_volumes(&released());
+    let release = &*released();
+    let [mixed, older] =
+        [(); 2].map(|()| with_secret(Cluster::of(3, 3)).with("cluster.replace_after_s", "1"));
+    roll_out_without_volumes(&mixed, start_three(&mixed, [(release, &[]), (release, &[]), (PROGRAM, &[])]));
+    roll_out_without_volumes(&older, start_released(&older, release, BELOW_FLOOR.0));
 }
 
-pub(super) fn roll_out_without_volumes(release: &str) {
-    let places = with_secret(Cluster::of(3, 3)).with("cluster.replace_after_s", "1");
-    let mut nodes = start(&places, [release, release, PROGRAM]);
+fn roll_out_without_volumes(places: &Cluster, mut nodes: Vec<Node>) {
+    nodes.iter().for_each(await_ready);
     serves(&nodes, "old");
     for n in [2, 1, 0] {
-        replace(&places, &mut nodes, n, PROGRAM, |_| std::fs::remove_dir_all(places.path(n)).unwrap());
+        replace(places, &mut nodes, n, PROGRAM, |_| std::fs::remove_dir_all(places.path(n)).unwrap());
         serves(&nodes, "mixed");
     }
     raise_level(&nodes[0]);

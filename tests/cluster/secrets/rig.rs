@@ -5,7 +5,7 @@ use std::net::{SocketAddr, TcpStream};
 
 use ring::hmac;
 
-use crate::harness::cluster::{Cluster, await_ready, settled};
+use crate::harness::cluster::{Cluster, settled};
 use crate::harness::{Node, PATIENCE};
 
 pub(crate) const SECRET: &str = "0123456789abcdef0123456789abcdef";
@@ -31,7 +31,6 @@ pub(crate) fn write_secrets(places: &Cluster, lines: &[&str]) {
 /// Starts all nodes, and waits until each one votes.
 pub(super) fn start_all(places: &Cluster) -> Vec<Node> {
     let nodes = places.start_all();
-    nodes.iter().for_each(await_ready);
     settled(&nodes[0], nodes.len(), nodes.len());
     nodes
 }

@@ -24,4 +24,5 @@ mod scripts;
 pub(crate) mod server;
 mod sizes;
 mod temporary;
+mod upgrade;
 mod users;

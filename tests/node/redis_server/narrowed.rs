@@ -1,24 +1,21 @@
 //! Users that were stored at feature level 9, where they got less than their ACL rules name.
 
 use std::fs;
-use std::process::Command;
 
 use super::server::Server;
 use crate::harness::fixture::Fixture;
 
-const FILE: [&str; 1] = ["--aclfile users.acl"];
+pub(super) const FILE: [&str; 1] = ["--aclfile users.acl"];
 
 /// A server with the volume that `tests/fixtures/record_narrowed.py` has recorded, and the rules of both its users.
-fn recorded() -> (Server, String) {
+pub(super) fn recorded() -> (Server, String) {
     let (server, fixture) = (Server::new(), Fixture::unpack("narrowed-0.7.0"));
-    let copied =
-        Command::new("cp").arg("-a").arg(fixture.directory.path().join(".")).arg(server.path("")).status();
-    assert!(copied.unwrap().success());
+    server.copy_from(fixture.directory.path());
     (server, fixture.expected["rules"].as_str().unwrap().to_owned())
 }
 
 /// Whether a user has the channels and the command for admins that its rules name.
-fn is_wide(server: &Server, login: &str) -> bool {
+pub(super) fn is_wide(server: &Server, login: &str) -> bool {
     let mut link = server.connect();
     link.check(&[(&format!("AUTH {login}"), "OK"), ("PUBLISH shop:1 m", "0")]);
     let [publishes, counts] = ["PUBLISH room m", "SLOWLOG LEN"].map(|line| !link.call(line).starts_with('-'));

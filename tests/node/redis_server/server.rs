@@ -13,10 +13,12 @@ use tempfile::{NamedTempFile, TempDir};
 use crate::harness::link::Link;
 use crate::harness::ports::free_port;
 use crate::harness::redis::Redis;
-use crate::harness::{eventually, program, shim, wait};
+use crate::harness::{PROGRAM, clean, eventually, program, shim, wait};
 
 pub(crate) struct Server {
     pub(super) address: SocketAddr,
+    /// The program of the next starts.
+    pub(super) program: String,
     variables: Vec<(&'static str, String)>,
     child: Option<Child>,
     directory: TempDir,
@@ -26,6 +28,7 @@ impl Server {
     pub(crate) fn new() -> Server {
         Server {
             address: free_port(),
+            program: PROGRAM.to_owned(),
             variables: Vec::new(),
             child: None,
             directory: tempfile::tempdir().unwrap(),
@@ -69,6 +72,12 @@ impl Server {
         archive
     }
 
+    /// Copies the contents of a recorded volume into the directory.
+    pub(super) fn copy_from(&self, volume: &Path) {
+        let copied = Command::new("cp").arg("-a").arg(volume.join(".")).arg(self.directory.path()).status();
+        assert!(copied.unwrap().success());
+    }
+
     /// Leaves the files that the archive does not have.
     pub(super) fn unpack(&self, archive: &NamedTempFile) {
         assert!(
@@ -95,8 +104,10 @@ impl Server {
         self.kill();
         let (file, flags) =
             arguments.split_at(usize::from(arguments.first().is_some_and(|first| !first.starts_with('-'))));
-        let mut command = program(file);
+        let mut command = clean(Command::new(&self.program));
         command
+            .args(file)
+            .stdin(Stdio::null())
             .arg0("/usr/bin/redis-server")
             .args(["--bind", "127.0.0.1", "--port", &self.address.port().to_string()])
             .args(flags);
