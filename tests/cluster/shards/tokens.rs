@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use serde_json::{Value, json};
 
-use super::rig::{HIGH, LOW, accepted, add, fill, joined, places, post, rebalance, remove, shards};
+use super::rig::{HIGH, LOW, accepted, add, joined, places, post, rebalance, remove};
 use crate::harness::cluster::{id, leader_of, one_history, settled};
 use crate::harness::http::{Connection, Response};
 use crate::harness::link::Link;
