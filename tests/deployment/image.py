@@ -77,7 +77,7 @@ def check_repository():
 
 def check_examples():
     """Goal: the image tags in the manual are those of this version."""
-    pages = [f"docs/{page}.md" for page in ("deploy/docker", "guide/kubernetes", "operate/upgrades")]
+    pages = [f"docs/{page}.md" for page in ("deploy/docker", "guide/kubernetes")]
     for file in (".env", "helm/kvorum/README.md", *pages):
         tags = re.findall(r"(?:kvorum:|image\.tag=)(\d+\.\d+\.\d+)", (ROOT / file).read_text())
         assert set(tags) == {VERSION}, (file, tags)

@@ -90,7 +90,7 @@ def test_a_restore_of_the_latest_backup(manual, release):
 
 def test_upgrade_and_rollback(manual, release):
     """Goal: the image changes and changes back, and raising the feature level needs no login."""
-    lines = manual.block("helm rollback").replace("0.7.0", "second").splitlines()
+    lines = manual.block("helm rollback").replace("TAG", "second").splitlines()
     for line, image in zip(lines, ("kvorum:second", "kvorum:test"), strict=True):
         manual.shell(line)
         assert {pod["spec"]["containers"][0]["image"] for pod in release.pods().values()} == {image}
