@@ -32,7 +32,7 @@ image:
   registry: ""
   # Image repository
   repository: kvorum
-  # Image tag, of version 0.6 or later; empty: the chart's `appVersion`
+  # Image tag, of version 0.7 or later; empty: the chart's `appVersion`
   tag: ""
   # Image digest, such as `sha256:...`; overrides the tag
   # @schema {"pattern": "^(|sha256:[0-9a-f]{64})$"}

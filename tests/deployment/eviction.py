@@ -14,7 +14,7 @@ import tomllib
 import yaml
 
 import api_server
-from chart import CHART, NAMESPACE, ROOT, SOUND, HelmError, containers_of, helm, pods_of, render
+from chart import CHART, NAMESPACE, ROOT, SOUND, containers_of, helm, pods_of, render
 from chart_shards import followed, followed_key
 
 RULES, REDELIVER = "KVORUM_EVICTION_RULES", "KVORUM_REDELIVER_POPS"
@@ -77,21 +77,9 @@ def check_no_policy():
             assert not re.search(r"eviction ?=|EVICTION\b", json.dumps(list(objects.values()))), (values, flags)
 
 
-def check_files_by_version():
-    """Goal: only an image of 0.6 has the file of chart 0.6.0, and that file never loses its policy."""
-    plain, pinned = render(SOUND), render(SOUND | {"image": {"tag": "0.6.0"}})
-    assert "settings.toml" not in plain["ConfigMap", "kvorum"]["data"]
-    assert followed_key(plain) not in pinned["ConfigMap", "kvorum"]["data"]
-    assert (followed_key(pinned), followed(pinned)["eviction"]) == ("settings.toml", "lru")
-    # A stopping node of this version would apply a file that the StatefulSet carries.
-    assert "kvorum-settings" not in pinned["StatefulSet", "kvorum"]["metadata"].get("annotations", {})
-    assert "store.eviction=lru" in online("install", image={"tag": "0.6.0"}, store={"eviction": "noeviction"})
-    try:
-        online("install", image={"tag": "0.6.0"})
-    except HelmError as error:
-        assert "set store.eviction" in str(error)
-    else:
-        raise AssertionError("a new cluster would evict without a named policy")
+def check_file_name():
+    """Goal: the pods of chart 0.7.0 find their file during an upgrade and a rollback."""
+    assert [followed_key(release(), nodes) for nodes in ("kvorum", "kvorum-shard-1")] == ["store.toml"] * 2
 
 
 def check_redelivery():
@@ -122,7 +110,7 @@ def check_prefixes():
 
 
 def check_running_nodes():
-    """Goal: the values restart no node, and a policy has the name that chart 0.6.0 gives it."""
+    """Goal: the values restart no node, and a policy has the name that chart 0.7.0 gives it."""
     for policy in ("lru", "lfu"):
         objects = release(eviction=f"allkeys-{policy}", evictionRules=["never database=0"], redeliverPops=True)
         assert objects["StatefulSet", "kvorum"]["spec"] == release()["StatefulSet", "kvorum"]["spec"]
@@ -182,7 +170,7 @@ def check_compose():
 CHECKS = {
     "chart": [
         check_rules, check_redelivery, check_announcement, check_prefixes, check_running_nodes,
-        check_size_warnings, check_classes, check_no_policy, check_files_by_version,
+        check_size_warnings, check_classes, check_no_policy, check_file_name,
     ],
     "compose": [check_compose, check_policy],
 }

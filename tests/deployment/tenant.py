@@ -20,19 +20,19 @@ def jobs(objects):
 
 
 def test_a_default_release_runs_no_job():
-    """Goal: neither with nor without a cluster. The overrides that chart 0.6.0 has accepted stay valid."""
+    """Goal: neither with nor without a cluster. The overrides that chart 0.7.0 accepts stay valid."""
     upgrade = render(SOUND, "--is-upgrade")
     assert jobs(against({})) == jobs(render(SOUND)) == jobs(upgrade) == []
     assert render(SOUND | {"overrides": {"settingsJob": {}, "keepKeysJob": {}, "loginCheckJob": {}}}) == render(SOUND)
 
 
-def test_only_a_version_before_0_6_is_rejected() -> None:
+def test_only_a_version_before_0_7_is_rejected() -> None:
     """Goal: the chart fails on a tag that names such a version, also beside a digest. Any other image installs."""
     digest = "sha256:" + "05" * 32
-    for tag in ("0.1.0", "v0.4", "0.5", "0.5.1-rc", "0.5-debug", f"0.5.0@{digest}"):
-        assert f"image.tag is {tag}, but this chart needs Kvorum 0.6" in rejection({}, image={"tag": tag})
-    assert "needs Kvorum 0.6" in rejection({}, image={"tag": "0.5.0", "digest": digest})
-    versions = ("0.6.0", "v0.6", "0.7.0", "0.10.0", "0.50.0", "1.0.5", "10.5.0")
+    for tag in ("0.1.0", "v0.4", "0.5", "0.6.0", "v0.6", "0.6.1-rc", "0.6-debug", f"0.6.0@{digest}"):
+        assert f"image.tag is {tag}, but this chart needs Kvorum 0.7" in rejection({}, image={"tag": tag})
+    assert "needs Kvorum 0.7" in rejection({}, image={"tag": "0.6.0", "digest": digest})
+    versions = ("0.7.0", "v0.7", "0.10.0", "0.60.0", "1.0.6", "10.6.0")
     others = ("latest", "test", "05a1c3e", "2026-05-01", "2026.05.01", "0.0.0-dev")
     for tag in (*versions, *others):
         objects = sharded(1, image={"tag": tag})

@@ -13,9 +13,9 @@
 
 {{- define "kvorum.checks" -}}
 {{- $values := .Values -}}
-{{- /* The nodes of such an image would ignore the values `store.*`. With a digest, the tag still names the version. */ -}}
-{{- if regexMatch "^v?0\\.[1-5]($|[^0-9])" (toString $values.image.tag) -}}
-{{- fail (printf "image.tag is %v, but this chart needs Kvorum 0.6 or later: set a newer tag, or use the chart of that version. Read docs/changelog.md#older-data in Kvorum's source before you upgrade its nodes" $values.image.tag) -}}
+{{- /* The nodes of such an image would reject their settings file, and evict keys by default. With a digest, the tag still names the version. */ -}}
+{{- if regexMatch "^v?0\\.[1-6]($|[^0-9])" (toString $values.image.tag) -}}
+{{- fail (printf "image.tag is %v, but this chart needs Kvorum 0.7 or later: set a newer tag, or use the chart of that version. Read docs/operate/upgrades.md#older-data in Kvorum's source before you upgrade its nodes" $values.image.tag) -}}
 {{- end -}}
 {{- $replicas := int $values.replicaCount -}}
 {{- if or (lt $replicas 0) (gt $replicas 31) (and (gt $replicas 0) (eq (mod $replicas 2) 0)) -}}
@@ -23,9 +23,6 @@
 {{- end -}}
 {{- if and (eq $replicas 0) (eq $values.persistence.retentionPolicy.whenScaled "Delete") -}}
 {{- fail "replicaCount is 0: set persistence.retentionPolicy.whenScaled=Retain first, or the volumes of all nodes are deleted" -}}
-{{- end -}}
-{{- if and (include "kvorum.hasEvictingImage" .) (not $values.store.eviction) .Release.IsInstall (include "kvorum.hasCluster" .) -}}
-{{- fail (printf "image.tag is %v, which evicts keys by default: set store.eviction to noeviction, or to lru for a cache" $values.image.tag) -}}
 {{- end -}}
 {{- if and $values.clusterSecret.existingSecret (eq (toString $values.clusterSecret.generate) "true") -}}
 {{- fail "clusterSecret: set either existingSecret or generate, not both" -}}
@@ -148,7 +145,7 @@ WARNING: persistence.size is {{ .Values.persistence.size }}, but a full node tak
 
 {{/*
 Refuses an override without a matching object, because it would have no effect. `keepKeysJob`, `settingsJob` and `settingsTest` have none either,
-but the values of a release of chart 0.6.0 may name them.
+but chart 0.7.0 accepts them, so the values of a release may still name them.
 */}}
 {{- define "kvorum.checkOverrides" -}}
 {{- $names := list "account" "adminSecret" "alerts" "autoscaler" "backendTLSPolicy" "backup" "backupClaim" "bindingSecret" "clientCertificate" "clusterSecret" "configMap" "credentialsSecret" "drainJob" "headlessService" "httpRoute" "ingress" "keepKeysJob" "leaderService" "loginCheckJob" "monitor" "networkPolicy" "peerCertificate" "placementJob" "podDisruptionBudget" "readReplicas" "readService" "restore" "restoreClaim" "role" "roleBinding" "rollbackGuard" "service" "settingsJob" "settingsTest" "shardCheckJob" "shardCount" "shardMarker" "shardsJob" "shardsNetworkPolicy" "statefulSet" "test" "undo" "userSecret" "users" -}}

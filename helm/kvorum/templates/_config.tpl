@@ -93,20 +93,14 @@ store:
   {{- include "kvorum.limits" . | nindent 2 }}
 {{- end -}}
 
-{{/*
-The key of the file that the nodes follow. A node of 0.6 forgets a line that leaves its file, and overrides an admin's policy when
-a rollback brings that line back. So it must never read a file without a policy. A missing file changes nothing.
-*/}}
+{{/* The key of the file that the nodes follow. The pods of chart 0.7.0 read the same key during an upgrade and a rollback. */}}
 {{- define "kvorum.settingsKey" -}}
-{{ include "kvorum.hasEvictingImage" . | empty | ternary "store.toml" "settings.toml" }}
+store.toml
 {{- end -}}
 
-{{/*
-The policy, if there is one. It has the name that chart 0.6.0 writes, so that an upgrade is no change of the file's policy. An image
-of 0.6 keeps the default of its chart.
-*/}}
+{{/* The policy, if there is one. It has the name that chart 0.7.0 writes, so that an upgrade is no change of the file's policy. */}}
 {{- define "kvorum.policy" -}}
-{{- .Values.store.eviction | default (include "kvorum.hasEvictingImage" . | empty | ternary "" "lru") | replace "allkeys-l" "l" -}}
+{{- .Values.store.eviction | default "" | replace "allkeys-l" "l" -}}
 {{- end -}}
 
 {{/* The settings of one shard. */}}
@@ -129,10 +123,9 @@ max_value_bytes: {{ include "kvorum.bytes" . }}
 {{/* A cluster that restores from a URL keeps the limits of its backup until this text changes, so the first upgrade changes it. */}}
 {{- define "kvorum.settingsFile" -}}
 # Rendered for an {{ .Release.IsInstall | ternary "install" "upgrade" }}.
-{{- $isNew := not (include "kvorum.hasEvictingImage" .) }}
 {{- if include "kvorum.followsSettings" . }}
 keep_keys = {{ not .Values.settingsJob.allowEviction }}
-{{- if and $isNew .Values.scaling.leave }}
+{{- if .Values.scaling.leave }}
 needs_stateful_set = true
 {{- end }}
 {{- if include "kvorum.rebalances" . }}
@@ -146,7 +139,7 @@ shards = {{ include "kvorum.shards" . }}
 {{ $name }} = {{ $value }}
 {{- end }}
 {{- end }}
-{{- else if $isNew }}
+{{- else }}
 paused = true
 {{- end }}
 {{ end -}}

@@ -66,11 +66,6 @@ app.kubernetes.io/component: {{ . }}
 {{ include "kvorum.selector" (list . "") | replace ": " "=" | replace "\n" "," }}
 {{- end -}}
 
-{{/* Not empty if the tag names 0.6, which evicts by default. */}}
-{{- define "kvorum.hasEvictingImage" -}}
-{{- if regexMatch "^v?0\\.6($|[^0-9])" (toString .Values.image.tag) }}true{{ end -}}
-{{- end -}}
-
 {{- define "kvorum.image" -}}
 {{- $global := .Values.global | default dict -}}
 {{- $parts := compact (list ($global.imageRegistry | default .Values.image.registry) .Values.image.repository) -}}

@@ -85,10 +85,7 @@ kind: StatefulSet
 metadata:
   name: {{ .name }}
   {{- /* Kubernetes may accept the ConfigMap of a release and reject this object. The nodes evict only for a file that it carries. */}}
-  {{- /* A stopping node applies that file, so it must not find the one for 0.6, whose `lru` would replace the policy of an admin. */}}
-  {{- if not (include "kvorum.hasEvictingImage" $root) }}
   annotations: {kvorum-settings: {{ include "kvorum.settingsFile" $root | toJson }}}
-  {{- end }}
 spec:
   {{- if ne (toString .replicas) "auto" }}
   replicas: {{ .replicas }}

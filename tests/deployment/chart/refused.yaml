@@ -1,6 +1,6 @@
 # Values that cannot work, and the advice in the one line of their error. Each case overrides the values of a sound release.
 
-- {values: {image: {tag: 0.5.0}}, says: "image.tag is 0.5.0, but this chart needs Kvorum 0.6 or later: set a newer tag"}
+- {values: {image: {tag: 0.6.0}}, says: "image.tag is 0.6.0, but this chart needs Kvorum 0.7 or later: set a newer tag"}
 - {values: {replicaCount: 2}, says: "replicaCount is 2: set an odd number"}
 - {values: {replicaCount: -1}, says: "replicaCount is -1: set an odd number"}
 - {values: {resources: {limits: {memory: 511Mi}}}, says: "store.maxBytes is 512MiB, more than the 511Mi of"}

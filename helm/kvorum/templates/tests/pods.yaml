@@ -2,11 +2,11 @@
 
 {{/*
 The pod of `helm test`. A key that the first node takes is there on the last one, and is deleted through the service; no other test
-has that key. Then each shard must have read its settings file. An image of 0.6 lacks the command.
+has that key. Then each shard must have read its settings file.
 The test leaves out the pods under maintenance, and a release with a stopped shard has none.
 */}}
 {{- define "kvorum.test" }}
-{{- if not (or (include "kvorum.hasEvictingImage" .) (include "kvorum.hasStoppedShard" .)) }}
+{{- if not (include "kvorum.hasStoppedShard" .) }}
 {{- $nodes := list }}
 {{- range $n, $url := include "kvorum.nodeUrls" . | splitList "," }}
 {{- if not (include "kvorum.isUnderMaintenance" (list $ (printf "%s-%d" (include "kvorum.fullname" $) $n))) }}{{ $nodes = append $nodes $url }}{{ end }}
