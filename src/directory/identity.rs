@@ -11,6 +11,7 @@
 //!                      exists once the node has asked to leave, or is no longer a member
 //! data/running.json    {format, boot_id, durability}          exists from the start to a clean shutdown
 //! data/stopped.json                                          the files of the last clean stop (`leftovers`)
+//! data/created.json                                          tells a copy of the directory from the original (`copies`)
 //! data/standalone.json {format}                              the node starts by itself after a power cut
 //! data/time.json       {format, cluster, at_ms, sum}          lower bound of cluster time (`time_note`)
 //! data/clock.json      {format, cluster, offset_ms, sum}      offset of the wall clocks (`time_note`)
@@ -384,7 +385,7 @@ impl Directory {
         Err(OpenError::UncleanBoot(window_ms, self.root.clone()))
     }
 
-    pub(super) fn may_have_lost_writes(&self) -> Result<bool, OpenError> {
+    pub(crate) fn may_have_lost_writes(&self) -> Result<bool, OpenError> {
         let mark = self.read::<RunningFile>(RUNNING)?;
         Ok(mark.is_some_and(|mark| {
             mark.durability == Durability::Interval.name() && !self.is_this_boot(&mark.boot_id)

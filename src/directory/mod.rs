@@ -4,11 +4,12 @@
 //! node.json, join.json, ...  identity         an archive over old files  leftovers
 //! removed or left            retirement       unclean boot               replacement
 //! no peers                   standalone       flags.json, limit.json     notes
-//! restore.json               restoration
+//! restore.json               restoration      a copied directory         copies
 //! ```
 //!
 //! This module reads no entry of the log. `raft::datadir` does, to recover or restore a node.
 
+mod copies;
 mod error;
 mod identity;
 mod leftovers;

@@ -8,7 +8,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::error::{OpenError, Retired};
-use super::identity::{ADMIN_SOCKET, Directory, FORMAT, NODE};
+use super::identity::{ADMIN_SOCKET, Directory, FORMAT, NODE, REDIS_RECORD};
 use crate::disk::Ballast;
 use crate::member::hex;
 use crate::wal;
@@ -16,7 +16,7 @@ use crate::wal;
 const RETIRED: &str = "retired.json";
 
 /// Files that stay where they are when the others move aside.
-pub(crate) const KEPT_IN_PLACE: [&str; 4] = ["lock", "history", ADMIN_SOCKET, Ballast::NAME];
+pub(crate) const KEPT_IN_PLACE: [&str; 5] = ["lock", "history", ADMIN_SOCKET, Ballast::NAME, REDIS_RECORD];
 
 /// Prefix of the directory for the files of a node that has left.
 const RETIRED_PREFIX: &str = "retired-";

@@ -90,6 +90,11 @@ pub trait File: fmt::Debug + Send + Sync + 'static {
     /// Makes content, length and all other attributes durable.
     fn sync_all(&self) -> io::Result<()>;
 
+    /// The time at which the file system has created this file, in Unix nanoseconds, if it records that. No copy has the same.
+    fn created_ns(&self) -> Option<u64> {
+        None
+    }
+
     /// Fills the whole `buffer`. A shorter file is an error of kind `UnexpectedEof`.
     fn read_exact_at(&self, offset: u64, buffer: &mut [u8]) -> io::Result<()> {
         let wanted = buffer.len();

@@ -37,7 +37,7 @@ pub(crate) use read_only::ReadOnly;
 pub use real::Real;
 pub(crate) use real::{is_tmpfs, parent};
 pub use replace::replace;
-pub(crate) use replace::{TEMPORARY, publish};
+pub(crate) use replace::{TEMPORARY, publish, replace_with};
 pub(crate) use shared::{
     SharedDisk, create_shared, is_own_dir, is_writable, replace_checked, restrict_umask,
 };

@@ -184,6 +184,11 @@ impl File for Handle {
     fn sync_all(&self) -> io::Result<()> {
         self.0.sync_all()
     }
+
+    fn created_ns(&self) -> Option<u64> {
+        let created = self.0.metadata().ok()?.created().ok()?;
+        created.duration_since(std::time::UNIX_EPOCH).ok()?.as_nanos().try_into().ok()
+    }
 }
 
 impl Handle {

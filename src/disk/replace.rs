@@ -19,7 +19,12 @@ pub(crate) const TEMPORARY: &str = ".tmp";
 /// # Errors
 /// The first operation that failed. The file itself is complete in every case.
 pub fn replace(disk: &dyn Disk, dir: &Path, name: &str, bytes: &[u8]) -> io::Result<()> {
-    put(disk, dir, name, bytes, &|path| disk.create(path))
+    replace_with(disk, dir, name, &|_| bytes.to_vec())
+}
+
+/// As [`replace`], with a content that depends on the new file.
+pub(crate) fn replace_with(disk: &dyn Disk, dir: &Path, name: &str, content: &Content<'_>) -> io::Result<()> {
+    put(disk, dir, name, content, &|path| disk.create(path))
 }
 
 /// As [`replace`], but other users may read the file, and a missing directory is created. For documents.
@@ -27,18 +32,26 @@ pub fn replace(disk: &dyn Disk, dir: &Path, name: &str, bytes: &[u8]) -> io::Res
 /// # Errors
 /// As those of [`replace`].
 pub(crate) fn publish(dir: &Path, name: &str, bytes: &[u8]) -> io::Result<()> {
-    put(&Real, dir, name, bytes, &|path| Real.create_public(path))
+    put(&Real, dir, name, &|_| bytes.to_vec(), &|path| Real.create_public(path))
 }
 
 type Create<'a> = dyn Fn(&Path) -> io::Result<Arc<dyn File>> + 'a;
 
-fn put(disk: &dyn Disk, dir: &Path, name: &str, bytes: &[u8], create: &Create<'_>) -> io::Result<()> {
+type Content<'a> = dyn Fn(&dyn File) -> Vec<u8> + 'a;
+
+fn put(
+    disk: &dyn Disk,
+    dir: &Path,
+    name: &str,
+    content: &Content<'_>,
+    create: &Create<'_>,
+) -> io::Result<()> {
     let temporary = dir.join(format!("{name}{TEMPORARY}"));
     if disk.exists(&temporary)? {
         disk.remove(&temporary)?;
     }
     let file = create(&temporary)?;
-    file.write_at(0, bytes)?;
+    file.write_at(0, &content(&*file))?;
     file.sync_all()?;
     disk.rename(&temporary, &dir.join(name))?;
     disk.sync_dir(dir)

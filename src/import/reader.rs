@@ -9,7 +9,7 @@ use super::input::{Opened, damaged, failed, open, wrong};
 use super::options::{Meter, Progress, Unit};
 use super::server::order::{Turn, in_turns};
 use crate::disk::Disk;
-use crate::model::Key;
+use crate::model::{ClockOffset, Key};
 use crate::rdb::{self, Head, Item, Visit};
 use crate::snapshot::{self, Content};
 use crate::store::Entry;
@@ -151,13 +151,19 @@ fn read_rdb(disk: &dyn Disk, path: &Path, progress: Progress, visit: &mut Visit<
 }
 
 fn read_backup(disk: &dyn Disk, path: &Path, mut meter: Meter, visit: &mut Visit<'_>) -> Result<(), Error> {
+    let mut offset = ClockOffset::default();
     let read = snapshot::read_contents(disk, path, &mut meter, &mut |content| {
         let visited = match content {
             Content::AnnounceCluster(is_on) => {
                 visit(Item::Aux(rdb::ANNOUNCE_FIELD, rdb::announcement(is_on)))
             }
             Content::Library(source) => visit(Item::Library(source)),
+            Content::ClockOffset(recorded) => {
+                offset = recorded;
+                Ok(())
+            }
             Content::Entry(database, key, entry) => {
+                let entry = entry.shifted(offset);
                 let head =
                     Head { database: database.number().into(), key: key.to_vec(), deadline: entry.deadline };
                 rdb::visit_entry(&head, &entry, visit)

@@ -44,12 +44,23 @@ impl From<Reason> for Cause {
     }
 }
 
+/// Names a cluster, and one course that its log has taken. A store that goes back in time uses its log indexes again, so an
+/// index alone names no event.
+///
+/// It is the id of the cluster, whose lower half is XORed with a [`Stamp`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) struct History(u128);
+
+/// Tells the entries of one term and epoch from those of any other. It is 0 below level 11.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Stamp(pub(crate) u64);
+
 /// A place between two events, the same on every node of a cluster.
 ///
-/// Its token is `<cluster in hex>-<index>-<ordinal>`.
+/// Its token is `<history in hex>-<index>-<ordinal>`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Position {
-    pub(crate) cluster: u128,
+    pub(crate) history: History,
     /// All events of earlier log entries lie before the position.
     pub(crate) index: u64,
     /// So do this many events of the entry at `index`.
@@ -74,10 +85,35 @@ pub(crate) struct Bookmark {
 #[error("invalid position: use the position of an event, a progress mark or a scan unchanged")]
 pub(crate) struct InvalidPosition;
 
+impl History {
+    pub(crate) fn new(cluster: u128, stamp: Stamp) -> History {
+        History(cluster ^ u128::from(stamp.0))
+    }
+
+    /// `None` if it belongs to another cluster.
+    pub(crate) fn stamp_in(self, cluster: u128) -> Option<Stamp> {
+        u64::try_from(self.0 ^ cluster).ok().map(Stamp)
+    }
+
+    pub(crate) fn is_of(self, cluster: u128) -> bool {
+        self.stamp_in(cluster).is_some()
+    }
+}
+
 impl Position {
     /// The position before the first event of the entry at `index`.
-    pub(crate) fn before(cluster: u128, index: u64) -> Position {
-        Position { cluster, index, ordinal: 0 }
+    pub(crate) fn before(history: History, index: u64) -> Position {
+        Position { history, index, ordinal: 0 }
+    }
+
+    /// Whether both are positions of one cluster.
+    pub(crate) fn shares_shard(self, other: Position) -> bool {
+        self.history.is_of(other.history.0)
+    }
+
+    /// The index after the last entry of which some part lies before the position.
+    pub(crate) fn seen_end(self) -> u64 {
+        self.index.saturating_add(u64::from(self.ordinal > 0))
     }
 
     /// The position after the first `count` of the `total` events of this position's entry.
@@ -85,14 +121,14 @@ impl Position {
         if count < total {
             Position { ordinal: count, ..self }
         } else {
-            Position::before(self.cluster, self.index + 1)
+            Position::before(self.history, self.index + 1)
         }
     }
 }
 
 impl fmt::Display for Position {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{:032x}-{}-{}", self.cluster, self.index, self.ordinal)
+        write!(f, "{:032x}-{}-{}", self.history.0, self.index, self.ordinal)
     }
 }
 
@@ -101,10 +137,10 @@ impl FromStr for Position {
 
     fn from_str(token: &str) -> Result<Position, InvalidPosition> {
         let parse = || {
-            let (cluster, rest) = token.split_once('-')?;
+            let (history, rest) = token.split_once('-')?;
             let (index, ordinal) = rest.split_once('-')?;
-            let cluster = u128::from_str_radix(cluster, 16).ok()?;
-            Some(Position { cluster, index: index.parse().ok()?, ordinal: ordinal.parse().ok()? })
+            let history = History(u128::from_str_radix(history, 16).ok()?);
+            Some(Position { history, index: index.parse().ok()?, ordinal: ordinal.parse().ok()? })
         };
         parse().filter(|position| position.to_string() == token).ok_or(InvalidPosition)
     }
@@ -124,12 +160,12 @@ impl Bookmark {
     /// Whether this has a position at or after `position`, in the same shard.
     pub(crate) fn has_reached(&self, position: Position) -> bool {
         let place = |one: Position| (one.index, one.ordinal);
-        self.positions().any(|own| own.cluster == position.cluster && place(own) >= place(position))
+        self.positions().any(|own| own.shares_shard(position) && place(own) >= place(position))
     }
 
     /// The earlier position of the two in each of these shards.
     pub(crate) fn at_most(&self, end: &Bookmark) -> Bookmark {
-        let earlier = |own: Position| match end.positions().find(|end| end.cluster == own.cluster) {
+        let earlier = |own: Position| match end.positions().find(|end| end.shares_shard(own)) {
             Some(last) if !end.has_reached(own) => last,
             _ => own,
         };
@@ -171,7 +207,10 @@ mod tests {
     #[test]
     fn tokens_have_one_spelling() {
         let token = "000000000000000000000000000000ab-17-2";
-        assert_eq!(token.parse(), Ok(Position { cluster: 0xab, index: 17, ordinal: 2 }));
+        assert_eq!(
+            token.parse(),
+            Ok(Position { history: History::new(0xab, Stamp(0)), index: 17, ordinal: 2 })
+        );
         for wrong in ["", "17", "ab-17-2", &token.replace("17", "+17"), &token[..35], &format!("{token}-1")] {
             assert_eq!(wrong.parse::<Position>(), Err(InvalidPosition), "{wrong}");
         }

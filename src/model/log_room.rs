@@ -15,7 +15,7 @@ const FRAME_BYTES: usize = 32;
 /// The purpose of a write. That of several writes is the maximum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum WriteKind {
-    /// It raises the feature level. A leader below the floor needs it as it needs its first entry.
+    /// It raises the feature level, or begins an epoch. A leader needs it as it needs its first entry.
     Raise,
     /// It changes no key. An entry of this kind only moves time on.
     Empty,
@@ -72,6 +72,7 @@ impl WriteKind {
     fn of_command(command: &Command) -> WriteKind {
         match command {
             Command::Raise(_) => WriteKind::Raise,
+            Command::Shard(change) if change.begins_epoch() => WriteKind::Raise,
             Command::Clear => WriteKind::Flush,
             Command::Delete { .. } => WriteKind::Delete,
             _ => WriteKind::Other,

@@ -60,7 +60,7 @@ pub use command::{Check, Command, Condition, Expiry, Mode, Transaction};
 pub(crate) use database::{Database, InvalidDatabase, Kind, Swap};
 pub(crate) use elements::{Elements, Pairs, Score, element_bytes, element_frame, encode_element};
 pub use entry::{LogEntry, Touch};
-pub(crate) use event::{Bookmark, Cause, InvalidPosition, Position};
+pub(crate) use event::{Bookmark, Cause, History, InvalidPosition, Position, Stamp};
 pub(crate) use fields::{decode_deadline, encode_deadlines, shift_deadlines};
 pub(crate) use ids::NodeId;
 pub use ids::{Recency, Slot, Version};

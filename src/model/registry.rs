@@ -20,6 +20,8 @@
 //! 24, u64       Rounds           only in snapshots, from level 6 on
 //! 25, u64, u128 BackupLine       from level 6 on
 //! 26, text      RedeliveryPrefixes  from level 7 on
+//! 27, u64       Epoch            only in snapshots, from level 11 on
+//! 28, i64       ClockOffset      in milliseconds, from level 11 on
 //! ```
 
 use std::fmt;
@@ -69,6 +71,10 @@ pub enum RegistryChange {
     /// The number of rounds that have applied from level 6 on.
     Rounds(u64),
     BackupLine(Box<BackupLine>),
+    /// The id of the present epoch.
+    Epoch(u64),
+    /// The wall clock minus cluster time, in milliseconds. A restore converts the deadlines by it.
+    ClockOffset(i64),
 }
 
 /// The line of scheduled backups that a store belongs to.
@@ -122,6 +128,8 @@ impl RegistryChange {
                 [&[25][..], &line.id.to_le_bytes(), &line.cluster.to_le_bytes()].concat()
             }
             RegistryChange::Rounds(count) => coded(24, |out| out.extend(count.to_le_bytes())),
+            RegistryChange::Epoch(id) => coded(27, |out| out.extend(id.to_le_bytes())),
+            RegistryChange::ClockOffset(millis) => coded(28, |out| out.extend(millis.to_le_bytes())),
             RegistryChange::Libraries(change) => coded(9, |out| change.encode(out)),
             RegistryChange::Notifications(setting) => [&[4], setting.to_string().as_bytes()].concat(),
             RegistryChange::Parameter(parameter, value) => coded(16, |out| parameter.encode(*value, out)),
@@ -181,6 +189,10 @@ impl RegistryChange {
                 .collect::<Option<_>>()
                 .map(RegistryChange::Undone),
             [24, count @ ..] => Some(RegistryChange::Rounds(u64::from_le_bytes(count.try_into().ok()?))),
+            [27, id @ ..] => Some(RegistryChange::Epoch(u64::from_le_bytes(id.try_into().ok()?))),
+            [28, millis @ ..] => {
+                Some(RegistryChange::ClockOffset(i64::from_le_bytes(millis.try_into().ok()?)))
+            }
             [25, rest @ ..] => {
                 let (id, cluster) = rest.split_first_chunk()?;
                 let cluster = u128::from_le_bytes(cluster.try_into().ok()?);
@@ -216,6 +228,8 @@ impl RegistryChange {
             | RegistryChange::Notifications(_)
             | RegistryChange::Parameter(..)
             | RegistryChange::Rounds(_)
+            | RegistryChange::Epoch(_)
+            | RegistryChange::ClockOffset(_)
             | RegistryChange::Redelivery(_) => 0,
         }
     }
@@ -247,6 +261,8 @@ impl fmt::Debug for RegistryChange {
             RegistryChange::HoldPop(pop) => pop.fmt(f),
             RegistryChange::BackupLine(line) => line.fmt(f),
             RegistryChange::Rounds(count) => write!(f, "Rounds({count})"),
+            RegistryChange::Epoch(id) => write!(f, "Epoch({id:x})"),
+            RegistryChange::ClockOffset(millis) => write!(f, "ClockOffset({millis} ms)"),
             RegistryChange::ForgetPops(key) => write!(f, "ForgetPops({key:?})"),
             RegistryChange::SettlePops(receipts) => receipts.fmt(f),
             RegistryChange::Undone(records) => write!(f, "Undone({} keys)", records.len()),
@@ -307,6 +323,18 @@ mod tests {
         });
         let text = lines.concat();
         assert!(text == include_str!("../../tests/golden/pops.txt"), "the encoding is now:\n{text}");
+    }
+
+    #[test]
+    fn changes_of_level_11_keep_their_encoding() {
+        let cases: [(_, &[u8]); 2] = [
+            (RegistryChange::Epoch(258), b"\x1b\x02\x01\0\0\0\0\0\0"),
+            (RegistryChange::ClockOffset(-2), b"\x1c\xfe\xff\xff\xff\xff\xff\xff\xff"),
+        ];
+        for (change, bytes) in cases {
+            assert_eq!(change.encode(), bytes);
+            assert_eq!(RegistryChange::decode(bytes), Some(change));
+        }
     }
 
     #[test]

@@ -52,8 +52,8 @@ pub(crate) use cluster::{Cluster, Latencies, Latency, MemberStatus};
 pub(crate) use config::TlsFiles;
 pub use config::{Config, PeerConfig, SnapshotConfig};
 pub(crate) use datadir::{
-    Created, Deletion, Flush, LastState, Losses, Moment, Past, PastError, Rebuilt, Seed, StoppedNode,
-    check_files, check_identity, find_backup, is_first_start, original_cluster,
+    Created, Deletion, Flush, LastState, Losses, Moment, OLD_LOGINS, Past, PastError, Rebuilt, Seed,
+    StoppedNode, check_files, check_identity, find_backup, is_first_start, original_cluster,
 };
 pub use datadir::{Restored, recover, replay_log, restore};
 pub use error::{AdminError, ClusterError, Failure, ReadError, WriteError};

@@ -38,7 +38,7 @@ pub(crate) const MAX_SLEW_PPM: i64 = 500;
 pub(crate) const MIN_CLOCK_RATE_PERCENT: u32 = 70;
 
 /// The way out of a cluster time that is far from the wall clock.
-pub(crate) const CLOCK_ADVICE: &str = "If that clock is right, the deadlines in backups are off by as much. To end that, \
+pub(crate) const CLOCK_ADVICE: &str = "If that clock is right, the cluster has once started with a wrong one. To end the offset, \
      `kvorum export` the keys, and `kvorum import` them into a new cluster (docs/operate/runbooks.md#kvorumclockoffset)";
 
 /// Steering closes an offset up to this size, within six hours. It would take months for a larger one, and shift every

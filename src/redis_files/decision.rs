@@ -84,6 +84,8 @@ pub(super) enum Decision {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Obstacle {
+    /// The files may have writes that the cluster lacks, and no member loads files.
+    Cluster,
     Doubt,
     Damage,
     OtherServer,
@@ -105,6 +107,7 @@ pub(super) fn decide(Facts { files, store, choice, role, flags, needs_stored_use
             Role::Joiner => Follow,
         },
         (None, _) if flags == FlagChange::Neighbour => Exit(Obstacle::OtherServer),
+        (None | Some(StartFrom::Files), Member) if files == Files::Foreign => Exit(Obstacle::Cluster),
         (_, Member) => Follow,
         (Some(StartFrom::Store), _) => Serve,
 
@@ -164,7 +167,8 @@ mod tests {
             (of(Files::Unreadable, Newer), [Exit(Obstacle::Unreadable), Load, Serve]),
             (of(Files::Unreadable, Member), [Follow; 3]),
             (of(Known, Damaged), [Exit(Damage), Begin, Serve]),
-            (of(Foreign, Member), [Follow; 3]),
+            (of(Foreign, Member), [Exit(Cluster), Exit(Cluster), Follow]),
+            (of(Known, Member), [Follow; 3]),
             (Facts { needs_stored_users: true, ..of(Known, Damaged) }, [Exit(Damage), Exit(Users), Serve]),
             (Facts { needs_stored_users: true, ..of(Foreign, Saved) }, [Load, Load, Serve]),
             (Facts { flags: FlagChange::Changed, ..of(Foreign, Saved) }, [Exit(Doubt), Load, Serve]),

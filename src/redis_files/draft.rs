@@ -78,6 +78,7 @@ impl Draft {
         let mut writer = Writer::new(dialect, offset, &mut write);
         contents.read(&mut |content| match content {
             Content::AnnounceCluster(is_on) => writer.announce_cluster(is_on),
+            Content::ClockOffset(_) => Ok(()),
             Content::Library(source) => writer.library(source),
             Content::Entry(database, key, entry) => {
                 if warning.is_none() && writer.excludes_newer_servers(&entry) {

@@ -120,6 +120,14 @@ impl Record {
         }
     }
 
+    /// Moves the states along with a store that has skipped revisions, so that only writes count as changes.
+    pub(super) fn skip_revisions(&mut self, step: u64) {
+        for state in self.sets.iter_mut().filter_map(|set| set.state.as_mut()) {
+            state.version.revision += step;
+            state.unchanged_until += step;
+        }
+    }
+
     /// Whether a save or a load has left the store at this revision.
     pub(super) fn has_revision(&self, revision: u64) -> bool {
         let mut states = self.sets.iter().filter_map(|set| set.state.as_ref()).chain(&self.loading);

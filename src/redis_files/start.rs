@@ -142,15 +142,20 @@ impl Start {
             node.mark_standalone()?;
         }
         record.loading = None;
+        let skipped = node.dumps().skipped_revisions();
+        if skipped > 0 {
+            record.skip_revisions(skipped);
+            // The comparison below may end this start. The end of this function reports an error.
+            _ = self.write(&record);
+        }
         if is_alone && node.peer_addresses().len() == 1 {
             self.compare_versions(&node, &mut record)?;
         }
         let [selected, _] = folder.kinds();
-        if !is_member {
-            self.pass_over(surveyed, &mut record);
-        } else if compare(folder, &record, selected) == Files::Foreign {
+        if is_member && compare(folder, &record, selected) == Files::Foreign {
             node.peers().note_foreign_files();
         }
+        self.pass_over(surveyed, &mut record);
         record.sets.retain(|set| folder.flags().names.contains(&set.place));
         record.flags = Some(folder.flags());
         observe(&node, &mut record);
@@ -381,6 +386,13 @@ impl Start {
                  the store was last written {}. {CHOOSE}",
                 age(self.folder.changed_at(head)),
                 age(written_at),
+            ),
+            Obstacle::Cluster => format!(
+                "{file} was not written by this member, and may have writes that its cluster lacks, as after a return to Redis. It was \
+                 changed {}. To begin a new cluster with it, stop all members and move their data directories away. To keep the keys \
+                 of the cluster, start once with KVORUM_START_FROM=store: `{}` then adds those of the file",
+                age(self.folder.changed_at(head)),
+                self.folder.import_command(head),
             ),
             Obstacle::OtherServer => format!(
                 "it holds the store of a server with other file names, whose {} still exists. Give each server its own \

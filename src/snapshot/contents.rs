@@ -13,7 +13,7 @@ use super::error::Error;
 use super::reader::Block;
 use super::record::Records;
 use crate::disk::{Disk, ReadOnly};
-use crate::model::{Database, Parameter, RegistryChange};
+use crate::model::{ClockOffset, Database, Parameter, RegistryChange};
 use crate::store::{Assembler, Entry, Value};
 
 pub(crate) enum Content<'a> {
@@ -23,6 +23,8 @@ pub(crate) enum Content<'a> {
     Library(&'a [u8]),
     /// The setting `announce-cluster`.
     AnnounceCluster(bool),
+    /// Converts the times of the following entries to the wall clock.
+    ClockOffset(ClockOffset),
 }
 
 /// Visits each key once, in the shard that owns it. Ends with [`Error::Cancelled`] if `visit` returns false.
@@ -62,6 +64,7 @@ fn walk(
     let mut visit = |content: Content<'_>| if visit(content) { Ok(()) } else { Err(Error::Cancelled) };
     let end = archive.sections.last().map_or(0, |section| section.range.end);
     for (number, section) in archive.sections.iter().enumerate() {
+        visit(Content::ClockOffset(ClockOffset::default()))?;
         let mut state = None;
         let mut collection_bytes = 0;
         let (mut reader, mut content, mut assembler) =
@@ -71,6 +74,9 @@ fn walk(
             progress(section.range.start + reader.position(), end);
             if kind == Kind::Registry {
                 match registry_change(&content).map_err(corrupt)? {
+                    RegistryChange::ClockOffset(millis) => {
+                        visit(Content::ClockOffset(ClockOffset::from_millis(millis)))?
+                    }
                     // All shards have the same libraries and settings.
                     _ if number > 0 => {}
                     RegistryChange::Libraries(change) => change

@@ -10,12 +10,12 @@ use std::sync::Arc;
 
 use xxhash_rust::xxh3::Xxh3;
 
-use super::block::{HEAD_BYTES, Head, Kind, Label, shard_state};
+use super::block::{HEAD_BYTES, Head, Kind, Label, registry_change, shard_state};
 use super::end::{MARK, Totals};
 use super::error::Error;
 use super::header::{Header, PREFIX_BYTES, Prefix};
 use crate::disk::{Disk, File};
-use crate::model::{Level, ShardState};
+use crate::model::{ClockOffset, Level, RegistryChange, ShardState};
 
 /// A snapshot that is being read.
 pub(super) struct Reader {
@@ -184,6 +184,26 @@ impl Reader {
             }
         }
         Ok(None)
+    }
+
+    /// Reads up to the first key, and returns the offset of the wall clock that the snapshot records.
+    pub(super) fn find_clock_offset(&mut self) -> Result<ClockOffset, Error> {
+        let mut content = Vec::new();
+        while self.header.globals.level >= Level::EPOCHS
+            && let Some(Block { kind, offset, .. }) = self.next(&mut content)?
+        {
+            match kind {
+                Kind::Accounts | Kind::Shard => {}
+                Kind::Registry => {
+                    let change = registry_change(&content).map_err(|what| self.corrupt(offset, what))?;
+                    if let RegistryChange::ClockOffset(millis) = change {
+                        return Ok(ClockOffset::from_millis(millis));
+                    }
+                }
+                _ => break,
+            }
+        }
+        Ok(ClockOffset::default())
     }
 
     fn end(&mut self, content: &[u8], offset: u64) -> Result<(), Error> {

@@ -56,7 +56,7 @@ const MAX_NUMBERING_GROWTH_BYTES: u64 = 15;
 /// How the deadlines of keys change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Deadlines {
-    /// They stay.
+    /// They stay, by the wall clock.
     Kept,
     /// They move by the time between the last entry of the snapshot and this moment, as if no time had
     /// passed. They never move back.
@@ -184,13 +184,14 @@ impl Rewrite {
         let revisions = Version(highest).restore_step(change.at.0);
         let (mut sources, mut all) = (Vec::new(), Vec::new());
         for (section, state) in chosen {
-            let reader = archive.reader(section)?;
+            let mut reader = archive.reader(section)?;
             let old = reader.header().globals;
             let Some(revision) = old.revision.checked_add(revisions) else {
                 return Err(reader.corrupt(0, "its revision is out of bounds"));
             };
             let shift_ms = match change.deadlines {
-                Deadlines::Kept => 0,
+                // A cluster time that is ahead of the wall clock goes on from the snapshot, so no key expires early.
+                Deadlines::Kept => reader.find_clock_offset()?.millis().max(0).unsigned_abs(),
                 Deadlines::From(moment) => moment.0.saturating_sub(old.now.0),
             };
             all.push(Globals { now: Timestamp(old.now.0.saturating_add(shift_ms)), revision, ..old });
@@ -390,7 +391,7 @@ impl Rewrite {
             }
             // The new cluster classifies all keys again: they may have other slots, or come from a shard with older rules.
             RegistryChange::EvictionProgress { .. } => false,
-            RegistryChange::Rounds(_) => false,
+            RegistryChange::Rounds(_) | RegistryChange::Epoch(_) | RegistryChange::ClockOffset(_) => false,
             // It has no log from which an undo could be repeated.
             RegistryChange::Undone(_) => false,
             _ => place == 0,

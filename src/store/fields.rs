@@ -55,14 +55,14 @@ impl Store {
             let key = key.in_database(place.database);
             let written = self.written_revision();
             self.edit((&key, Kind::Hash), &[&removal], None, effects);
-            self.field_expiries = written..self.revision;
+            self.unwritten = written..self.revision;
             effects.notify(self.registry.notifications(), HEXPIRED, (place.database, key.as_bytes()));
         }
     }
 
-    /// The revision after which only fields have expired. It is at least that of the snapshot from which the store has loaded.
+    /// The revision of the last write of a client. It is at least that of the snapshot from which the store has loaded.
     pub(crate) fn written_revision(&self) -> u64 {
-        if self.field_expiries.end == self.revision { self.field_expiries.start } else { self.revision }
+        if self.unwritten.end == self.revision { self.unwritten.start } else { self.revision }
     }
 
     /// The hash with the earliest deadline of a field, if that is past. Pinned entries do not count.

@@ -29,6 +29,7 @@ mod accounts;
 mod collection;
 mod copy;
 mod effects;
+mod epoch;
 mod events;
 mod eviction;
 mod execute;

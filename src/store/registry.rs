@@ -16,8 +16,8 @@ use super::pops::Pops;
 use super::undone::Undone;
 use crate::model::codec::encode_shard_state;
 use crate::model::{
-    BackupLine, EvictionRules, Notifications, Parameter, Policy, Prefixes, RegistryChange, ShardState, Slot,
-    sha1_hex,
+    BackupLine, ClockOffset, EvictionRules, Notifications, Parameter, Policy, Prefixes, RegistryChange,
+    ShardState, Slot, sha1_hex,
 };
 
 /// Limits of the pinned scripts.
@@ -51,6 +51,10 @@ pub(crate) struct Registry {
     /// The number of rounds that have applied from level 6 on.
     pub(crate) rounds: u64,
     pub(crate) backup_line: Option<BackupLine>,
+    /// The id of the present epoch; 0 before the first. It is in no hash, so that an election changes no content.
+    pub(super) epoch: u64,
+    /// The offset that the leader has last recorded.
+    pub(crate) clock_offset: ClockOffset,
     /// The state as a shard, and its hash.
     shard: Option<(Arc<ShardState>, u64)>,
 }
@@ -169,6 +173,11 @@ impl Registry {
         Some(&self.redelivery_prefixes).filter(|prefixes| !prefixes.is_empty())
     }
 
+    /// `None` while the clocks agree, which is in no hash and no snapshot.
+    fn used_offset_ms(&self) -> Option<i64> {
+        (!self.clock_offset.is_zero()).then_some(self.clock_offset.millis())
+    }
+
     pub(crate) fn parameter(&self, parameter: Parameter) -> Option<i64> {
         self.parameters[parameter as usize]
     }
@@ -202,6 +211,8 @@ impl Registry {
             .chain(self.undone.changes())
             .chain(self.backup_line.map(|line| RegistryChange::BackupLine(Box::new(line))))
             .chain((self.rounds > 0).then_some(RegistryChange::Rounds(self.rounds)))
+            .chain((self.epoch != 0).then_some(RegistryChange::Epoch(self.epoch)))
+            .chain(self.used_offset_ms().map(RegistryChange::ClockOffset))
     }
 
     pub(super) fn pops_mut(&mut self) -> &mut Pops {
@@ -227,6 +238,7 @@ impl Registry {
             .chain(self.parameters().map(|(parameter, value)| words([16, parameter as u64, value as u64])))
             .chain(self.policy.map(|policy| words([policy as u64])))
             .chain(self.classes.used().map(Classes::state_hash))
+            .chain(self.used_offset_ms().map(|millis| words([28, millis as u64])))
             .chain(self.used_prefixes().map(|prefixes| words([26, value_hash(prefixes.as_bytes())])))
             .chain(
                 self.backup_line
@@ -263,6 +275,8 @@ impl Registry {
             }
             RegistryChange::Rounds(count) => self.rounds = *count,
             RegistryChange::BackupLine(line) => self.backup_line = Some(**line),
+            RegistryChange::Epoch(id) => self.epoch = *id,
+            RegistryChange::ClockOffset(millis) => self.clock_offset = ClockOffset::from_millis(*millis),
             RegistryChange::HoldPop(pop) => self.pops_mut().hold(pop),
             RegistryChange::ForgetPops(key) => self.pops_mut().forget(key),
             RegistryChange::Undone(records) => {

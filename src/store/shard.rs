@@ -34,6 +34,10 @@ impl Store {
         if let Operation::Join { id, cluster, catalog } = operation {
             return done_if(self.join(*id, *cluster, catalog));
         }
+        if let Operation::BeginEpoch { id, revision } = operation {
+            self.begin_epoch(*id, *revision);
+            return Outcome::Configured;
+        }
         if let Operation::Evict { max_bytes } = operation {
             self.evict_to(*max_bytes, effects);
             return Outcome::Configured;

@@ -46,8 +46,8 @@ pub struct Store {
     pub(super) flushed: [bool; Database::COUNT],
     /// Not replicated, and never read by apply.
     pub(super) ghosts: Ghosts,
-    /// The revisions before and after the last run of expiries of fields. Not replicated, and in no snapshot.
-    pub(super) field_expiries: std::ops::Range<u64>,
+    /// The revisions before and after the last run of changes that no client has made. Not replicated, and in no snapshot.
+    pub(super) unwritten: std::ops::Range<u64>,
     /// Scratch memory of transactions; empty between them.
     pub(super) guard: Guard,
     pub(super) stage: Stage,
@@ -65,7 +65,7 @@ impl Store {
         Store {
             now: Timestamp(0),
             revision: 0,
-            field_expiries: 0..0,
+            unwritten: 0..0,
             recency: 0,
             level: Level::FIRST,
             hash_seed: 0,

@@ -261,6 +261,36 @@ fn each_shard_converts_by_its_own_offset() {
     assert_near(Link::to_node(&mut node).number("PTTL {a}lock"), HOUR_MS, "the lock that has moved");
 }
 
+/// Goal: a restore, an import and an export of the file keep a lock, whichever way the clock was wrong.
+#[test]
+fn a_backup_keeps_its_deadlines_after_a_corrected_clock() {
+    for error_s in ERRORS {
+        let Some((machines, node)) = Machines::corrected(error_s) else { return };
+        let [backup, dump, restored] =
+            ["the.backup", "keys.rdb", "restored"].map(|name| machines.places.directory_of(name));
+        let [file, dump, directory] = [&backup, &dump, &restored].map(|path| path.to_str().unwrap());
+        // The leader records the offset within a second.
+        let_pass(2_500);
+        assert!(node.client(&["backup", file]).status.success());
+        let run = |arguments: &[&str]| {
+            let done = program(arguments).output().unwrap();
+            assert!(done.status.success(), "{done:?}");
+            String::from_utf8(done.stdout).unwrap()
+        };
+        assert!(run(&["restore", file, "--data-dir", directory]).contains("revoked since works again"));
+        let mut new = Node::start_with(&restored, &[("resp.listen", "127.0.0.1:0")]);
+        assert_near(Link::to_node(&mut new).number("PTTL {a}lock"), HOUR_MS, "after a restore");
+
+        run(&["export", dump, "--from", file]);
+        for source in [file, dump] {
+            let healthy = places(1);
+            let mut target = healthy.start(0);
+            run(&["import", source, "--url", &format!("redis://{}", target.redis_address())]);
+            assert_near(Link::to_node(&mut target).number("PTTL {a}lock"), HOUR_MS, source);
+        }
+    }
+}
+
 /// Goal: payloads, exports and an undo carry the deadlines of keys and fields, and the idle times of streams.
 #[test]
 fn copies_keep_their_times() {

@@ -52,6 +52,25 @@ fn the_first_node_waits_to_be_added_to_its_cluster() {
     }
 }
 
+/// Goal: the backups of its own cluster are no order to replace that cluster.
+#[test]
+fn the_first_node_restores_no_backup_while_its_cluster_runs() {
+    let places = Cluster::of(3, 1).with("cluster.replace_after_s", "1");
+    let others = lose_first_disk(&places);
+    let bucket = places.directory_of("bucket");
+    fs::create_dir(&bucket).unwrap();
+    let url = format!("file://{}", bucket.display());
+    eventually("a backup", || others[0].client(&["backup", &url]).status.success().then_some(()));
+    let starting = places.try_begin(0, &[LISTENS, ("backup.url", &url), ("cluster.restore_from", &url)]);
+    let address = places.peers[0].to_string();
+    eventually("it has started", || {
+        _ = others[0].client(&["cluster", "add", &address]);
+        starting.is_finished().then_some(())
+    });
+    let first = starting.join().unwrap().expect("it starts");
+    assert_eq!(cluster(&first)["cluster"], cluster(&others[0])["cluster"]);
+}
+
 #[test]
 fn a_calling_leader_stops_neither_a_restore_nor_a_forced_start() {
     let places = Cluster::of(3, 1);

@@ -31,6 +31,7 @@ mod pauses;
 mod redis_clients;
 mod redis_failover;
 mod restore;
+mod rewinds;
 mod secrets;
 mod settings;
 mod shard_backups;

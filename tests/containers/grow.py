@@ -141,8 +141,35 @@ def back_to_redis():
             eventually("the keys in Redis", lambda app=app, replies=replies: app.send(READS) == replies)
 
 
+def back_from_redis():
+    """Goal: no node serves the keys from before a return to Redis, until the user chooses them."""
+    with application("-h redis -a pw") as app:
+        app.fill({"command": "--requirepass pw"})
+        before = (app.directory / "compose.yaml").read_text()
+        variables = "REDIS_VOLUME=redis-data\nREDIS_PASSWORD=pw\n"
+        include(app, variables)
+        app.up()
+        leader(app)
+        assert app.send("SET order old") == "OK"
+        app.shell("docker compose down")
+        (app.directory / "compose.yaml").write_text(before)
+        app.up()
+        eventually("a write to Redis", lambda: app.send("SET order paid") == "OK")
+        app.shell("docker compose down")
+
+        include(app, variables)
+        app.shell(f"docker compose up -d {' '.join(NODES)}")
+        for node, text in zip(NODES, ["KVORUM_START_FROM=store", *["waiting for kvorum-1"] * 2], strict=True):
+            eventually(text, lambda node=node, text=text: text in app.shell(f"docker compose logs {node}"))
+        assert "Ready to accept" not in app.shell("docker compose logs")
+        include(app, f"{variables}KVORUM_START_FROM=store\n")
+        app.up()
+        leader(app)
+        assert app.send("GET order") == "old"
+
+
 if __name__ == "__main__":
     with real_redis():
-        for check in (from_kvorum, from_redis, back_to_redis):
+        for check in (from_kvorum, from_redis, back_to_redis, back_from_redis):
             check()
             print(f"{check.__name__}: ok", flush=True)

@@ -22,6 +22,7 @@ pub mod redis;
 pub mod replies;
 pub mod reply;
 pub mod require;
+pub mod rewind;
 pub mod series;
 pub mod shards;
 pub mod shim;

@@ -50,6 +50,7 @@ mod reading;
 mod redis;
 #[cfg(replay)]
 mod repeats;
+mod rewinds;
 mod run;
 mod shards;
 mod slowness;

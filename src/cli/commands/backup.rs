@@ -189,7 +189,8 @@ pub(crate) fn restore(restore: &Restore) -> Result<Exit, Failure> {
         },
     );
     drop(progress);
-    tell(restored, &config.data_dir, *json)
+    let exit = tell(restored, &config.data_dir, *json)?;
+    if *json { Ok(exit) } else { output::line(raft::OLD_LOGINS) }
 }
 
 fn reject_rdb(file: &Path) -> Result<(), Failure> {

@@ -54,11 +54,7 @@ pub(crate) fn export(export: &Export) -> Result<Exit, Failure> {
         Reader::Redis88 => Dialect::Redis88,
         Reader::Valkey91 => Dialect::Valkey91,
     });
-    let offset = match noted_offset {
-        // A backup does not record the wall clock of its time.
-        None => ClockOffset::default(),
-        Some(noted) => noted.map_or_else(|| clock_offset(server), Ok)?,
-    };
+    let offset = noted_offset.map(|noted| noted.map_or_else(|| clock_offset(server), Ok)).transpose()?;
     if is_piped {
         let to_stdout = |error| failed(Path::new("standard output"), &error);
         convert(backup, dialect, offset, &mut |piece| io::stdout().write_all(piece).map_err(to_stdout))?;
@@ -91,14 +87,15 @@ fn warn_if_partial(backup: &Path) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Returns the number of keys.
+/// Returns the number of keys. Without the `offset` of a node, it takes the one that the backup records.
 fn convert(
     backup: &Path,
     dialect: Dialect,
-    offset: ClockOffset,
+    offset: Option<ClockOffset>,
     write: &mut dyn FnMut(&[u8]) -> Result<(), Failure>,
 ) -> Result<u64, Failure> {
-    let mut writer = Writer::new(dialect, offset, write);
+    let mut writer = Writer::new(dialect, offset.unwrap_or_default(), write);
+    let mut recorded = ClockOffset::default();
     let mut progress = Progress::new("export");
     let (mut keys, mut written) = (0, Ok(()));
     let read = read_contents(&Real, backup, &mut |done, of| progress.at(done, of), &mut |content| {
@@ -107,6 +104,10 @@ fn convert(
                 Err(Failure::new(Exit::Usage, NO_FUNCTIONS))
             }
             Content::AnnounceCluster(is_on) => writer.announce_cluster(is_on),
+            Content::ClockOffset(found) => {
+                recorded = if offset.is_none() { found } else { ClockOffset::default() };
+                Ok(())
+            }
             Content::Library(source) => writer.library(source),
             Content::Entry(_, _, entry)
                 if dialect != dialect.with_field_deadlines()
@@ -122,7 +123,7 @@ fn convert(
                     ));
                 }
                 keys += 1;
-                writer.entry(database, key, &entry)
+                writer.entry(database, key, &entry.shifted(recorded))
             }
         };
         written.is_ok()

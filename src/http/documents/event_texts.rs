@@ -5,7 +5,7 @@ use std::sync::{Arc, Weak};
 
 use parking_lot::Mutex;
 
-use crate::model::{Position, Timestamp};
+use crate::model::{History, Position, Timestamp};
 use crate::service::Event;
 
 /// Maximum memory of the texts. All are dropped when the next one does not fit.
@@ -30,7 +30,7 @@ struct Texts {
 /// The position of an event in its shard, and all that differs between its watchers.
 #[derive(PartialEq, Eq, Hash)]
 struct Name {
-    position: (u128, u64, usize),
+    position: (History, u64, usize),
     has_value: bool,
     more: bool,
     /// It follows the offset of the wall clock.
@@ -78,9 +78,9 @@ impl Texts {
 
 impl Name {
     fn of(event: &Event) -> Name {
-        let Position { cluster, index, ordinal } = event.position.first;
+        let Position { history, index, ordinal } = event.position.first;
         Name {
-            position: (cluster, index, ordinal),
+            position: (history, index, ordinal),
             has_value: event.value.is_some(),
             more: event.more,
             deadline: event.deadline.map(|Timestamp(millis)| millis),
@@ -93,11 +93,11 @@ mod tests {
     use bytes::Bytes;
 
     use super::*;
-    use crate::model::{Cause, Database, Kind, Version};
+    use crate::model::{Cause, Database, Kind, Stamp, Version};
 
     fn put(index: u64) -> Event {
         Event {
-            position: Position { cluster: 1, index, ordinal: 0 }.into(),
+            position: Position { history: History::new(1, Stamp(0)), index, ordinal: 0 }.into(),
             cause: Cause::Put,
             database: Database::DEFAULT,
             kind: Some(Kind::String),
@@ -129,7 +129,10 @@ mod tests {
         let forms = [
             put(1),
             put(2),
-            Event { position: Position { cluster: 2, index: 1, ordinal: 0 }.into(), ..put(1) },
+            Event {
+                position: Position { history: History::new(2, Stamp(0)), index: 1, ordinal: 0 }.into(),
+                ..put(1)
+            },
             Event { value: Some(Bytes::new()), ..put(1) },
             Event { more: true, ..put(1) },
             Event { deadline: Some(Timestamp(1)), ..put(1) },

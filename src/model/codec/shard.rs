@@ -14,6 +14,7 @@
 //!           [17, bytes]                                    Evict, from level 7 on
 //!           [18, bytes for normal keys, for last keys]     Shrink, from level 8 on
 //!           [19, revision]                                 RaiseRevision, from level 10 on
+//!           [20, id, revision]                             BeginEpoch, from level 11 on
 //! import    [key, version, TTL or nil, form, content]      form 0 absent, 1 string, 2 * type first part, + 1 later part,
 //!                                                          64 TTLs of fields; from level 8 on 65 tail, 66 unpack
 //! catalog   [id, epoch, layout, [shard ..], [move ..], cancelled, rate, failure, rules, next]
@@ -48,7 +49,7 @@ use crate::model::shard::{
 use crate::model::{Ceiling, KeyScope};
 
 /// The number of parts of each change, by its code from 1 on.
-const PARTS: [usize; 19] = [4, 5, 2, 2, 5, 2, 3, 5, 6, 3, 3, 3, 3, 2, 2, 1, 2, 3, 2];
+const PARTS: [usize; 20] = [4, 5, 2, 2, 5, 2, 3, 5, 6, 3, 3, 3, 3, 2, 2, 1, 2, 3, 2, 3];
 
 /// The form of an import that holds the times to live of fields.
 const FORM_FIELD_TTLS: u8 = 64;
@@ -146,6 +147,7 @@ impl Writer {
             Operation::Evict { max_bytes } => self.change(17, &[*max_bytes]),
             Operation::Shrink(ceiling) => self.change(18, &[ceiling.normal_bytes, ceiling.last_bytes]),
             Operation::RaiseRevision(revision) => self.change(19, &[*revision]),
+            Operation::BeginEpoch { id, revision } => self.change(20, &[*id, *revision]),
         }
     }
 
@@ -308,7 +310,8 @@ impl Reader<'_> {
             16 => Operation::Recount,
             17 => Operation::Evict { max_bytes: self.number()? },
             18 => Operation::Shrink(Ceiling { normal_bytes: self.number()?, last_bytes: self.number()? }),
-            _ => Operation::RaiseRevision(self.number()?),
+            19 => Operation::RaiseRevision(self.number()?),
+            _ => Operation::BeginEpoch { id: self.number()?, revision: self.number()? },
         })
     }
 

@@ -92,6 +92,11 @@ pub(crate) enum Operation {
     Shrink(Ceiling),
     /// Raises the revision to at least this one, before a rule gives the shard the keys of another. From level 10 on.
     RaiseRevision(u64),
+    /// Begins the epoch with this random id, and raises the revision to at least this one. Any cluster takes it, from level 11 on.
+    BeginEpoch {
+        id: u64,
+        revision: u64,
+    },
 }
 
 /// One try to carry out a move.
@@ -143,6 +148,10 @@ pub(crate) enum Imported {
 }
 
 impl ShardChange {
+    pub(crate) fn begins_epoch(&self) -> bool {
+        matches!(*self.0, Operation::BeginEpoch { .. })
+    }
+
     /// About its size in the log.
     pub(crate) fn size(&self) -> usize {
         match &*self.0 {

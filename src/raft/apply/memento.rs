@@ -19,7 +19,7 @@ use super::feed::SavedLane;
 use super::removals::{Record, Removals, SavedRemovals};
 use super::replica::Replica;
 use crate::directory::Directory;
-use crate::model::{Cause, Class, Database, KeyScope, Kind, Reason, Timestamp, Version};
+use crate::model::{Cause, Class, Database, KeyScope, Kind, Reason, Stamp, Timestamp, Version};
 use crate::raft::types::LogId;
 use crate::store::{Events, Header};
 
@@ -31,6 +31,8 @@ const HEAD_BYTES: usize = 5;
 pub(crate) struct Memento {
     removals: SavedRemovals,
     lanes: Vec<SavedLane>,
+    /// The positions in the lanes need them.
+    stamps: Vec<(u64, Stamp)>,
 }
 
 impl Memento {
@@ -39,6 +41,7 @@ impl Memento {
         let memento = Memento {
             removals: replica.removals.save(snapshot.index),
             lanes: replica.feed.save_lanes(snapshot.index),
+            stamps: replica.feed.save_stamps(snapshot.index),
         };
         if replica.applied_index() < snapshot.index
             || memento.removals.records.is_empty() && memento.lanes.is_empty()
@@ -70,9 +73,12 @@ impl Memento {
 
     /// Gives a new replica its table of removals, within `removals_bytes`, and the past that there is.
     pub(crate) fn recall(memento: Option<Memento>, replica: &mut Replica, removals_bytes: u64) {
-        let (removals, lanes) = memento.map(|memento| (memento.removals, memento.lanes)).unzip();
+        let removals = memento.map(|Memento { removals, lanes, stamps }| {
+            replica.feed.recall_lanes(lanes);
+            replica.feed.recall_stamps(stamps);
+            removals
+        });
         replica.removals = Arc::new(Removals::new(replica.applied_index(), removals_bytes, removals));
-        replica.feed.recall_lanes(lanes.unwrap_or_default());
     }
 
     fn encode(self, cluster: u128, snapshot: &LogId) -> Vec<u8> {
@@ -84,6 +90,7 @@ impl Memento {
             authors: authors.iter().map(|(number, name)| (number.get(), name.to_string())).collect(),
             swaps: swaps.into(),
             lanes: self.lanes.iter().map(LaneMessage::encode).collect(),
+            stamps: self.stamps.iter().map(|(index, stamp)| (*index, stamp.0)).collect(),
         };
         let mut bytes = vec![FORMAT; HEAD_BYTES];
         bytes.reserve_exact(content.encoded_len());
@@ -124,6 +131,8 @@ struct Content {
     swaps: Vec<u64>,
     #[prost(message, repeated, tag = "6")]
     lanes: Vec<LaneMessage>,
+    #[prost(btree_map = "uint64, fixed64", tag = "7")]
+    stamps: std::collections::BTreeMap<u64, u64>,
 }
 
 impl Content {
@@ -143,6 +152,7 @@ impl Content {
         };
         Some(Memento {
             removals,
+            stamps: self.stamps.into_iter().map(|(index, stamp)| (index, Stamp(stamp))).collect(),
             lanes: self.lanes.into_iter().map(LaneMessage::lane).collect::<Option<_>>()?,
         })
     }

@@ -140,7 +140,7 @@ impl Replica {
         let readings = Readings::of(&store);
         let (shard, is_sharded) =
             (watch::Sender::new(store.shard().cloned()), store.shard().is_some().into());
-        let feed = Arc::new(Feed::new(last_index));
+        let feed = Arc::new(Feed::new(last_index, store.stamp(applied_term.load(Ordering::Relaxed))));
         follow_rules(&feed, &store);
         let (store, applied) = (RwLock::new(store), Mutex::new(applied));
         let (refusal, state_machine_gone, progress) =
@@ -331,8 +331,11 @@ impl Replica {
             self.stream_ends.note(events, &self.store);
             self.blocked.wake(events);
         }
-        follow_rules(&self.feed, &self.store.read());
-        self.feed.push(id.index, events);
+        let store = self.store.read();
+        follow_rules(&self.feed, &store);
+        let stamp = store.stamp(id.leader_id.term);
+        drop(store);
+        self.feed.push(id.index, stamp, events);
         self.publish(id);
     }
 
@@ -417,7 +420,8 @@ impl Replica {
         self.foreign.begin_entry(id.index, id.leader_id.term, &Tags::default(), false);
         self.checkpoints.note(id.index, || self.store.read().state_hash());
         applied.last = Some(*id);
-        self.feed.push(id.index, None);
+        let stamp = self.store.read().stamp(id.leader_id.term);
+        self.feed.push(id.index, stamp, None);
         self.publish(id);
     }
 
@@ -493,7 +497,8 @@ impl Replica {
         if let Some(last) = last {
             self.settlements.skip_to(last.leader_id.term);
             self.foreign.skip();
-            self.feed.reset(last.index);
+            let stamp = self.store.read().stamp(last.leader_id.term);
+            self.feed.reset(last.index, stamp);
             follow_rules(&self.feed, &self.store.read());
             self.stream_ends.clear();
             self.blocked.wake_all();

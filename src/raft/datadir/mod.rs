@@ -4,6 +4,7 @@
 //! wal/, snapshots/  recovery         a backup          restore
 //! no quorum left    lost_quorum      an earlier state  past
 //! a stopped node    last_state       half an install   install
+//! lost writes       rewind
 //! ```
 
 mod install;
@@ -14,6 +15,7 @@ mod past;
 mod recovery;
 mod replay;
 mod restore;
+mod rewind;
 mod stopped;
 mod time_note;
 
@@ -23,7 +25,8 @@ pub use lost_quorum::recover;
 pub use past::replay_log;
 pub(crate) use past::{Moment, Past, PastError, Rebuilt};
 pub(crate) use recovery::{Claimed, Recovered, Recovery, check_files, check_identity, claim, recover_node};
-pub(crate) use restore::{Beginning, Created, find_backup, original_cluster};
+pub(crate) use restore::{Beginning, Created, OLD_LOGINS, find_backup, original_cluster};
 pub use restore::{Restored, restore};
+pub(crate) use rewind::Rewind;
 pub(crate) use stopped::{Seed, StoppedNode, is_first_start};
 pub(crate) use time_note::{TimeNote, noted, noted_offset};

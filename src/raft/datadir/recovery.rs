@@ -6,6 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use super::install::{replace_log, replaces_log};
+use super::rewind::Rewind;
 use crate::clock::SystemClock;
 use crate::directory::Directory;
 use crate::disk::{Disk, Lock};
@@ -45,6 +46,7 @@ pub(crate) struct Recovered {
     pub(crate) log: GroupLog,
     pub(crate) folder: Folder,
     pub(crate) recovery: Recovery,
+    pub(crate) rewind: Rewind,
 }
 
 pub(crate) fn claim(options: &Options) -> Result<Claimed, OpenError> {
@@ -100,6 +102,10 @@ pub(crate) fn recover_node(
     if known.is_none() && !directory.has_node()? {
         directory.abandon_restore()?;
     }
+    let rewind = match known {
+        Some(_) => Rewind::find(&directory, &identity, options.clock.wall())?,
+        None => Rewind::None,
+    };
     let folder = Folder::open(Arc::clone(&disk), &directory.snapshots()).map_err(OpenError::from)?;
     let survey = Survey::of(disk.as_ref(), &directory.wal(), &identity).map_err(OpenError::from)?;
     directory.check_one_log(&survey, &identity)?;
@@ -144,6 +150,10 @@ pub(crate) fn recover_node(
     }
     directory.finish_restore()?;
     directory.mark_running(&config)?;
+    if rewind != Rewind::Due {
+        // On a full disk, the last record stays.
+        _ = directory.mark_as_original();
+    }
     if options.peer.listen.is_some() {
         directory.end_standalone()?;
     }
@@ -151,7 +161,7 @@ pub(crate) fn recover_node(
     if let Some(last) = replacing {
         replace_log(&log, last, &identity);
     }
-    Ok(Recovered { directory, lock, wal, log, folder, recovery })
+    Ok(Recovered { directory, lock, wal, log, folder, recovery, rewind })
 }
 
 /// The kernel gives no reason when it kills a process for its memory. The size is an estimate, so the start goes on.

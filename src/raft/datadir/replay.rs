@@ -132,10 +132,24 @@ impl Replay {
         Ok(self)
     }
 
-    /// Takes a store that was changed outside the log, as the result of one more entry.
-    pub(super) fn continue_with(&mut self, store: Store) {
-        self.store = store;
-        self.last = self.last.map(|last| wal::LogId { index: last.index + 1, ..last });
+    /// Makes the node start with this store, which was changed outside the log, as the result of `entries` more entries.
+    pub(super) fn save_beyond_log(
+        mut self,
+        directory: &Directory,
+        cluster: u128,
+        entries: u64,
+    ) -> Result<(), OpenError> {
+        directory.forget_stop()?;
+        let folder = Folder::open(Arc::clone(directory.disk()), &directory.snapshots())?;
+        // The node reserves that space again when it starts.
+        folder.use_ballast(0)?;
+        self.last = self.last.map(|last| wal::LogId { index: last.index + entries, ..last });
+        self.save(directory, cluster, &folder).map(drop)
+    }
+
+    /// Whether the node with this identity is the only member.
+    pub(super) fn is_alone(&self, identity: &Identity) -> bool {
+        self.membership.nodes().all(|(node, _)| *node == identity.node)
     }
 
     /// A store that no log has built, as the result of a first entry.

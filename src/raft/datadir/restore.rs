@@ -44,6 +44,10 @@ const IGNORED_IN_EMPTY: [&str; 6] = ["lock", "lost+found", "join.json", "wal", "
 const NO_BACKUP: &str =
     "there is no backup to restore. Correct `cluster.restore_from`, or clear it to start empty";
 
+/// A restore undoes each revocation since the backup, so its output says so.
+pub(crate) const OLD_LOGINS: &str = "Users and tokens are as they were at the backup: a token or password that was revoked since \
+     works again, and one that was created since does not.";
+
 /// A cluster that was created from a backup.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Restored {
@@ -127,6 +131,9 @@ impl Beginning {
         let file = what.file.display();
         let cluster = format!("{cluster:032x}");
         tracing::info!(%file, cluster, index, keys, "this node has restored a backup");
+        if !matches!(what.motive, Motive::RedisFiles { .. }) {
+            tracing::warn!("{OLD_LOGINS}");
+        }
         if let Some(ShardId(shard)) = detached {
             tracing::warn!(shard, "the restored shard serves nothing until `kvorum shard add` readmits it");
         }

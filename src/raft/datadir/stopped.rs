@@ -13,8 +13,7 @@ use std::sync::Arc;
 
 use super::replay::Replay;
 use super::time_note::{noted, noted_offset};
-use crate::directory::KEPT_IN_PLACE;
-use crate::directory::{Directory, REDIS_RECORD};
+use crate::directory::{Directory, KEPT_IN_PLACE};
 use crate::disk::{Disk, Lock};
 use crate::member::hex;
 use crate::model::{ClockOffset, Level, Timestamp, Version};
@@ -95,7 +94,7 @@ impl StoppedNode {
         let identity = self.identity()?;
         self.directory.keep_to_last_stop(&identity, has_peers)?;
         self.replay = Replay::of_history(&self.directory, &identity)?;
-        let is_alone = self.replay.membership.nodes().all(|(node, _)| *node == identity.node);
+        let is_alone = self.replay.is_alone(&identity);
         Ok(Some(std::mem::take(&mut self.replay.store)).filter(|store| is_alone && store.shard().is_none()))
     }
 
@@ -123,12 +122,8 @@ impl StoppedNode {
     /// Makes the node start with `store`, which comes from [`StoppedNode::read_store`].
     pub(crate) fn write_store(&mut self, store: Store) -> Result<(), OpenError> {
         self.mark_standalone()?;
-        self.directory.forget_stop()?;
-        let folder = Folder::open(Arc::clone(self.directory.disk()), &self.directory.snapshots())?;
-        // The node reserves that space again when it starts.
-        folder.use_ballast(0)?;
-        self.replay.continue_with(store);
-        std::mem::take(&mut self.replay).save(&self.directory, self.cluster()?, &folder).map(drop)
+        self.replay.store = store;
+        std::mem::take(&mut self.replay).save_beyond_log(&self.directory, self.cluster()?, 1)
     }
 
     /// Prepares a new node with `store`. The files of an earlier node move aside.
@@ -143,7 +138,7 @@ impl StoppedNode {
         let file = Replay::of_store(store).save(directory, 1, &folder)?;
         if !self.is_empty()? {
             let aside = format!("lost-{}", hex(random_id()));
-            directory.set_aside(&aside, &[&KEPT_IN_PLACE[..], &[SEED_FOLDER, REDIS_RECORD]].concat())?;
+            directory.set_aside(&aside, &[&KEPT_IN_PLACE[..], &[SEED_FOLDER]].concat())?;
             tracing::warn!(to = %directory.root().join(aside).display(), "moved the earlier store aside");
         }
         Ok(Seed {

@@ -45,6 +45,11 @@ impl Dumps<'_> {
         DataVersion::of(&self.group.replica.read())
     }
 
+    /// The number of revisions that this process has skipped, because the node may have lost writes.
+    pub(crate) fn skipped_revisions(self) -> u64 {
+        self.group.host.epochs.skipped_revisions()
+    }
+
     /// The offset of the voters. While no leader has told it, that of this node's own clock.
     pub(crate) fn clock_offset(self) -> ClockOffset {
         let time = &self.group.time;

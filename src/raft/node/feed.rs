@@ -21,17 +21,33 @@ impl Node {
     pub(crate) fn feed(&self) -> EventFeed<'_> {
         EventFeed { group: &self.group }
     }
+
+    /// The token of the position after the last entry that this node has applied.
+    pub fn position(&self) -> String {
+        self.feed().end().to_string()
+    }
+
+    /// Whether this token names a position in the history of this node's log.
+    pub fn has_position(&self, token: &str) -> bool {
+        token.parse().is_ok_and(|position| self.feed().check(position).is_ok())
+    }
 }
 
 impl EventFeed<'_> {
     /// The position after the last entry that this node has applied.
     pub(crate) fn end(self) -> Position {
-        Position::before(self.group.host.identity.cluster, self.group.replica.feed.end())
+        self.group.replica.feed.end_in(self.group.host.identity.cluster)
+    }
+
+    /// Fails for a position of another cluster, or of a history that this one has lost. Call it after a read barrier.
+    pub(crate) fn check(self, position: Position) -> Result<(), Compacted> {
+        self.group.replica.feed.check(self.group.host.identity.cluster, position)
     }
 
     /// A reader of the events after `position`, which waits only for keys with `prefix`.
     pub(crate) fn reader(self, database: Database, prefix: Bytes, position: Position) -> FeedReader {
-        FeedReader::new(Arc::clone(&self.group.replica.feed), database, prefix, position)
+        let cluster = self.group.host.identity.cluster;
+        FeedReader::new(Arc::clone(&self.group.replica.feed), cluster, database, prefix, position)
     }
 
     /// Moves `index` to the next entry with events and returns them, or else to the end of the feed.

@@ -9,11 +9,13 @@ use tokio::runtime::Handle;
 use tokio::time::{Duration, Instant, Interval};
 
 use super::backup::BackupSlots;
+use super::epochs::Epochs;
 use super::health::Health;
 use super::peer_setup::PeerSetup;
 use crate::boxed::spawn_blocking;
 use crate::directory::Directory;
 use crate::disk::{Ballast, Lock};
+use crate::raft::datadir::Rewind;
 use crate::raft::inbound::Dispatcher;
 use crate::raft::peer::Tls;
 use crate::raft::{Failure, Options};
@@ -27,6 +29,7 @@ const TASKS_TIMEOUT: Duration = Duration::from_secs(10);
 pub(super) struct Host {
     pub(super) identity: wal::Identity,
     pub(super) directory: Directory,
+    pub(super) epochs: Arc<Epochs>,
     /// Held from the start until the log is closed.
     lock: Mutex<Option<Lock>>,
     /// The log on disk, which holds the records of all groups.
@@ -54,10 +57,12 @@ impl Host {
         identity: wal::Identity,
         (directory, lock): (Directory, Lock),
         wal: Wal,
+        rewind: Rewind,
         peers: &PeerSetup,
     ) -> Host {
         Host {
             identity,
+            epochs: Arc::new(Epochs::new(rewind)),
             directory,
             lock: Mutex::new(Some(lock)),
             wal,

@@ -3,7 +3,7 @@
 //! A new leader first applies an entry of its own term. By then it has applied everything that was ever
 //! acknowledged. Only then does it set cluster time, at or after the time of the last entry, and take
 //! transactions. Before any other transaction, it writes the settings of a new cluster, or raises older data to the
-//! [floor](super::floor).
+//! [floor](super::floor). Then it begins its [epoch](super::epochs).
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -13,6 +13,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::core::Core;
+use super::epochs::Epochs;
 use super::host::Host;
 use crate::model::{Command, Level, Operation, Policy, Principal, RegistryChange, Settings, Transaction};
 use crate::raft::apply::{Raft, Replica};
@@ -45,6 +46,7 @@ pub(super) struct Leadership {
     time: Arc<ClusterTime>,
     hard_state: Arc<HardState>,
     roster: Roster,
+    epochs: Arc<Epochs>,
     /// The first settings of a new cluster.
     seed: Settings,
     /// Replaces the eviction policy of `seed`.
@@ -75,6 +77,7 @@ impl Leadership {
             time: Arc::clone(&core.time),
             hard_state: Arc::clone(&core.hard_state),
             roster: core.roster.clone(),
+            epochs: Arc::clone(&host.epochs),
             seed: options.seed,
             policy: options.policy.unwrap_or(options.seed.eviction.into()),
             registry: options.registry.clone(),
@@ -160,13 +163,29 @@ impl Leadership {
         if let Some(from) = older {
             tracing::warn!(%from, to = %Level::FLOOR, "{}", Level::RAISED_TO_FLOOR);
         }
+        if self.replica.level() < Level::EPOCHS {
+            self.serve(term);
+        } else if self.epochs.is_raise_due() {
+            let revision = self.replica.read().revision();
+            self.epochs.begin_with_raise(&self.batcher, revision, self.time.wall()).await;
+            self.serve(term);
+        } else if self.voters().len() == 1 {
+            self.epochs.begin(&self.batcher).await;
+            self.serve(term);
+        } else {
+            // Writes follow the epoch in the queue, so a failover does not wait for its sync.
+            tokio::join!(biased; self.epochs.begin(&self.batcher), async { self.serve(term) });
+        }
+        Ok(())
+    }
+
+    fn serve(&self, term: u64) {
         // The voters have reported whether their disks are full. A leader proposes nothing that no quorum
         // could store.
         if let Some(disks) = VoterDisks::of(&self.hard_state, &self.roster) {
             self.batcher.disks.set_quorum(disks.state(), disks.room_bytes(u64::MAX));
         }
         self.batcher.lead(term);
-        Ok(())
     }
 
     fn is_initialized(&self) -> bool {

@@ -1,6 +1,7 @@
 //! Periodic work of a group: it expires keys, steers cluster time, keeps the membership, and forwards the
 //! sample of read keys.
 
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
@@ -9,11 +10,11 @@ use tokio::time::{Instant, sleep, timeout_at};
 
 use super::group::Group;
 use crate::clock::ticks;
-use crate::model::ClockOffset;
-use crate::model::{Class, Touch};
+use crate::model::{Class, ClockOffset, Level, Operation, Principal, RegistryChange, Touch, Transaction};
 use crate::raft::apply::SAMPLE_SIZE;
 use crate::raft::cluster::Notices;
 use crate::raft::peer::message::{Notes, PeerRequest};
+use crate::raft::proposal::WriteOptions;
 use crate::raft::read::{CONTACT_INTERVAL, Route};
 use crate::raft::time::CLOCK_ADVICE;
 use crate::wal::Room;
@@ -114,6 +115,7 @@ impl Group {
                 self.members.transfer_from_slow_disk().await;
                 self.members.compare_states().await;
                 self.members.auto_raise().await;
+                self.record_clock_offset().await;
             }
             notices.log_changes(&self.members);
             if let Some(count) = count() {
@@ -132,6 +134,20 @@ impl Group {
             self.gather_touches();
             self.send_touches(|| self.touches.take(SAMPLE_SIZE)).await;
         }
+    }
+
+    /// As the leader: writes a new offset into the log, and so into the backups. A failed write is repeated a second later.
+    async fn record_clock_offset(&self) {
+        let offset_ms = self.time.voters_offset().millis();
+        let recorded_ms = self.replica.read().registry().clock_offset.millis();
+        if self.replica.level() < Level::EPOCHS || ClockOffset::from_millis(offset_ms - recorded_ms).is_zero()
+        {
+            return;
+        }
+        let record = Operation::Registry(RegistryChange::ClockOffset(offset_ms));
+        let transaction = Transaction { principal: Principal::Node, ..Transaction::single(record.into()) };
+        let options = WriteOptions::until(Instant::now() + SECOND);
+        _ = self.batcher.write(Arc::new(transaction), Vec::new(), &options).await;
     }
 
     /// Whether a leader is known, or was known a moment ago: an election may be under way.

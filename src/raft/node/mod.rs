@@ -7,6 +7,7 @@
 //! open -> peer_setup -> start -> core                 the start, step by step
 //! maintenance, compaction, disk_relief, leadership    background work of a group
 //! elections                                           the timers of heartbeats and campaigns
+//! epochs                                              keeps versions and positions unique after lost writes
 //! removal_watch                                       ends a node that is no longer a member
 //! ```
 
@@ -19,6 +20,7 @@ mod core;
 mod disk_relief;
 mod dumps;
 mod elections;
+mod epochs;
 mod feed;
 mod floor;
 mod group;

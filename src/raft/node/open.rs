@@ -68,8 +68,8 @@ async fn enter(options: &Arc<Options>, claimed: Claimed, peers: PeerSetup) -> Re
     };
     let recovered = blocking(options, move |options| recover_node(options, claimed, identity)).await?;
     peers.bootstrap.entered(identity.cluster);
-    let Recovered { directory, lock, wal, log, folder, recovery } = recovered;
-    let host = Arc::new(Host::new(options, identity, (directory, lock), wal, &peers));
+    let Recovered { directory, lock, wal, log, folder, recovery, rewind } = recovered;
+    let host = Arc::new(Host::new(options, identity, (directory, lock), wal, rewind, &peers));
     match Group::start(options, &host, (log, folder, recovery), peers).await {
         Ok(group) => Ok(Node { host, group }),
         Err(error) => {
@@ -103,16 +103,16 @@ async fn form(
     Ok(formed.identity)
 }
 
-/// Whether the node would create a cluster alone, at an address that another cluster may know. A restore never yields to
-/// that cluster: it is the operator's way to replace it.
+/// Whether the node would create a cluster alone, at an address that another cluster may know. A restore that the operator
+/// has asked for never yields to that cluster: it is the way to replace it.
 async fn must_listen(options: &Options, formation: &Formation) -> Result<bool, OpenError> {
     let peer = &options.peer;
     if peer.listen.is_none() || peer.has_others() || peer.force_new {
         return Ok(false);
     }
-    // The files of Redis that a member has left beside its emptied directory are no restore.
+    // A member that has lost its disk still finds the backups of its cluster, and the files of Redis that it has left.
     Ok(formation.backup().await?.is_none_or(|(beginning, _)| {
-        matches!(beginning.what.motive, Motive::RedisFiles { is_chosen: false, .. })
+        matches!(beginning.what.motive, Motive::OwnBackups | Motive::RedisFiles { is_chosen: false, .. })
     }))
 }
 

@@ -79,6 +79,12 @@ impl Group {
             "raft-committer",
             |group| async move { group.committer.run(group.host.tasks.stopped()).await },
         );
+        if self.host.epochs.is_raise_due() {
+            self.spawn("raft-rewind", |group| async move {
+                let Host { epochs, directory, .. } = &*group.host;
+                group.until_stopped(epochs.end_rewind(&group.barrier, directory.clone())).await;
+            });
+        }
         self.spawn("raft-lead", |group| async move { group.until_stopped(group.leadership.run()).await });
         self.spawn("raft-floor", |group| async move { group.until_stopped(group.reach_floor()).await });
         self.spawn("raft-forwarder", |group| async move { group.until_stopped(group.forwarder.run()).await });

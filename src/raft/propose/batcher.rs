@@ -226,7 +226,7 @@ impl Batcher {
     }
 
     /// Starts a lead in `term`. Until [`Batcher::lead`] the node proposes only the first settings of a new
-    /// cluster, or the raise to the floor.
+    /// cluster, the raise to the floor, and the begin of its epoch.
     pub(crate) fn seed(&self, term: u64) {
         self.queue.lock().phase = Phase::Seeds(term);
     }

@@ -13,7 +13,7 @@ use super::queue::{Content, Next, Parcel, is_seed};
 use super::rounds::{self, Evaluation, Plan, Waiting};
 use super::staging;
 use crate::boxed::boxed;
-use crate::model::{Command, Level, LogEntry, LogRoom, Touch, WriteKind, codec};
+use crate::model::{Level, LogEntry, LogRoom, Touch, WriteKind, codec};
 use crate::raft::WriteError;
 use crate::raft::apply::{Replica, Throttle};
 use crate::raft::commit::Committer;
@@ -122,7 +122,7 @@ impl Proposer<'_> {
         );
         let kind = match transactions.as_slice() {
             [] => WriteKind::Empty,
-            [only] if matches!(only.commands[..], [Command::Raise(_)]) => WriteKind::Raise,
+            [only] if WriteKind::of_transaction(only) == WriteKind::Raise => WriteKind::Raise,
             _ => WriteKind::Other,
         };
         let bytes =

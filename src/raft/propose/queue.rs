@@ -28,7 +28,10 @@ const PARCELS_A_TURN: usize = 4;
 
 /// Whether a transaction writes the first settings of a new cluster, or raises the level.
 pub(super) fn is_seed(transaction: &Transaction) -> bool {
-    matches!(transaction.commands.first(), Some(Command::Initialize { .. } | Command::Raise(_)))
+    match transaction.commands.first() {
+        Some(Command::Shard(change)) => change.begins_epoch(),
+        first => matches!(first, Some(Command::Initialize { .. } | Command::Raise(_))),
+    }
 }
 
 #[derive(Default)]

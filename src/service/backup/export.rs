@@ -45,6 +45,8 @@ fn convert(
     let mut writer = Writer::new(Dialect::Common, offset, &mut write);
     stream_contents(length, pieces, spare_bytes / COLLECTION_FACTOR, &mut |content| match content {
         Content::AnnounceCluster(is_on) => writer.announce_cluster(is_on).is_ok(),
+        // The writer has the present one.
+        Content::ClockOffset(_) => true,
         Content::Library(source) => writer.library(source).is_ok(),
         Content::Entry(database, key, entry) => writer.entry(database, key, &entry).is_ok(),
     })?;

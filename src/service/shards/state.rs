@@ -50,10 +50,13 @@ impl Shards {
 
     pub(crate) fn local_status(&self, is_detailed: bool) -> Result<StatusReply, Error> {
         let crossings = self.cross_slot.recent();
+        let cluster = self.node.identity().0;
+        let feed_end = self.node.feed().end();
         let mut status = StatusReply {
-            cluster: self.node.identity().0.into(),
+            cluster: cluster.into(),
             leader: self.node.contact().leader().unwrap_or(0),
-            feed_end: self.node.feed().end().index,
+            feed_end: feed_end.index,
+            feed_stamp: feed_end.history.stamp_in(cluster).unwrap_or_default().0,
             cross_slot_requests: crossings.iter().map(|(_, count)| count).sum(),
             epoch: self.node.shard().map_or(0, |state| state.catalog.epoch),
             ..StatusReply::default()

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use tokio::time::Instant;
 
 use crate::boxed::{boxed, try_join_all};
-use crate::model::{Bookmark, Listing, Position, Shard};
+use crate::model::{Bookmark, Listing, Shard};
 use crate::raft::message::StatusRequest;
 use crate::raft::{Consistency, KeyScan, Node};
 use crate::service::access::Authorizer;
@@ -75,7 +75,7 @@ impl Watches {
         let map = self.shards.known()?;
         let position = |shard: &Shard| match self.shards.is_own(shard) {
             true => Some(self.node.feed().end()),
-            false => Some(Position::before(shard.cluster, self.shards.last_status(shard)?.feed_end)),
+            false => Some(self.shards.last_status(shard)?.feed_end_in(shard.cluster)),
         };
         Bookmark::new(map.catalog.layout, &map.owners().map(position).collect::<Option<Vec<_>>>()?)
     }
@@ -86,7 +86,7 @@ impl Watches {
         let request = StatusRequest { is_confirmed: consistency != Consistency::Stale, is_detailed: false };
         let positions = map.owners().map(|shard| async move {
             let status = self.shards.status(shard, request, deadline).await?;
-            Ok::<_, Error>(Position::before(shard.cluster, status.feed_end))
+            Ok::<_, Error>(status.feed_end_in(shard.cluster))
         });
         Bookmark::new(map.catalog.layout, &try_join_all(positions).await?).ok_or(Error::Internal)
     }

@@ -127,10 +127,11 @@ impl Polls {
         let Some((place, reply)) = self.ready.take() else { return Ok(Vec::new()) };
         let WatchReply { events, position } = reply?;
         let mut others = self.positions.clone();
-        let cluster = others.remove(place).cluster;
+        others.remove(place);
+        let position: Position = position.parse()?;
         let others: Option<Arc<[Position]>> = (!others.is_empty()).then(|| others.into());
         let decode = |event: EventMessage| {
-            let first = Position { cluster, index: event.index, ordinal: event.ordinal as usize };
+            let first = Position { index: event.index, ordinal: event.ordinal as usize, ..position };
             Some(Event {
                 position: Bookmark { first, others: others.clone(), layout: self.layout },
                 cause: *Cause::ALL.get(event.cause as usize)?,
@@ -146,7 +147,7 @@ impl Polls {
         };
         self.was_idle[place] = events.is_empty();
         let events = events.into_iter().map(decode).collect::<Option<_>>().ok_or(Error::Internal)?;
-        self.positions[place] = position.parse()?;
+        self.positions[place] = position;
         self.has_responded[place] = true;
         if self.waits || !self.was_idle[place] {
             self.poll(place);
@@ -165,7 +166,7 @@ impl Polls {
         let poll = async move {
             let map = watches.shards.map()?;
             let shard =
-                map.owners().find(|shard| shard.cluster == position.cluster).ok_or(Error::Compacted)?;
+                map.owners().find(|shard| position.history.is_of(shard.cluster)).ok_or(Error::Compacted)?;
             let context = Context::of_node(Instant::now() + POLL_TIME + watches.config.request_timeout);
             watches.poll_shard(&context, shard, request).await
         };
@@ -183,7 +184,7 @@ impl Watches {
         watch: &Watch,
     ) -> Result<Position, Error> {
         let after =
-            watch.after.as_ref().map(|after| after.positions().find(|own| own.cluster == shard.cluster));
+            watch.after.as_ref().map(|after| after.positions().find(|own| own.history.is_of(shard.cluster)));
         let after = after.map(|own| own.ok_or(Error::Compacted)).transpose()?;
         let request =
             WatchRequest { after: after.map(|own| own.to_string()).unwrap_or_default(), ..request.clone() };
@@ -227,6 +228,7 @@ impl Watches {
         self.node.barrier(Consistency::Linearizable, deadline).await?;
         let end = self.node.feed().end();
         let start = if request.after.is_empty() { end } else { request.after.parse()? };
+        self.node.feed().check(start)?;
         let mut reader = self.node.feed().reader(database, watch.keys.prefix(), start);
         reader.peek()?;
         let events = loop {

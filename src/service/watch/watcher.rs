@@ -98,9 +98,10 @@ impl Watcher {
         } else {
             let end = watches.node.feed().end();
             let start = request.after.clone().unwrap_or(end.into());
-            if start != start.first.into() || start.first.cluster != end.cluster {
+            if start != start.first.into() {
                 return Err(Error::Compacted);
             }
+            watches.node.feed().check(start.first)?;
             let mut reader = watches.node.feed().reader(
                 request.database,
                 Bytes::copy_from_slice(&request.keys.prefix()),
@@ -117,6 +118,9 @@ impl Watcher {
             if !start.positions().all(|position| until.has_reached(position)) {
                 let reason = "until must be a position of this cluster that is not before after";
                 return Err(Error::InvalidArgument(reason.to_owned()));
+            }
+            if matches!(source, Source::Feed(_)) {
+                watches.node.feed().check(until.first)?;
             }
         }
         let end = watches.node.feed().end().index;
@@ -275,7 +279,7 @@ impl Source {
     fn has_passed(&self, until: &Bookmark, end: u64) -> bool {
         let position = self.position();
         let is_passed = |own: Position| {
-            until.positions().any(|last| last.cluster == own.cluster && position.has_reached(last))
+            until.positions().any(|last| last.shares_shard(own) && position.has_reached(last))
         };
         match self {
             Source::Feed(reader) => is_passed(reader.position()) || reader.position().index >= end,

@@ -116,7 +116,7 @@ fn a_plain_node_points_to_the_import() {
     Link::to_node(&mut node).check(&[("GET k", "v")]);
 }
 
-fn cut_power(server: &mut Server) {
+pub(super) fn cut_power(server: &mut Server) {
     server.kill();
     let path = server.path("kvorum/running.json");
     let mut mark: Value = serde_json::from_slice(&fs::read(&path).unwrap()).unwrap();

@@ -266,7 +266,8 @@ pub(super) fn members(flags: &[&str]) -> [Server; 3] {
     servers
 }
 
-/// Goal: the dump of any member has every acknowledged write. A member loads no file, and saves none without a quorum.
+/// Goal: the dump of any member has every acknowledged write. A member neither loads nor hides a foreign file, and saves none
+/// without a quorum.
 #[test]
 #[ignore = "long: `.ci/run test` runs it"]
 fn a_member_saves_only_when_it_has_caught_up() {
@@ -280,7 +281,8 @@ fn a_member_saves_only_when_it_has_caught_up() {
     first.stop();
     assert!(has(&first.path("dump.rdb"), "write-2"));
     fs::copy(second.path("dump.rdb"), first.path("dump.rdb")).unwrap();
-    first.start(&[]);
+    first.exits(&[], super::reload::UNDECIDED, "KVORUM_START_FROM=store");
+    first.start_from("store", &[]);
     first.wait_until(|server| server.connect().call("GET k") == "write-2");
     first.assert_logged("member of a cluster");
     third.wait_until(|server| {
@@ -291,6 +293,8 @@ fn a_member_saves_only_when_it_has_caught_up() {
             .count()
             == 1
     });
+    // The choice is needed once.
+    first.start(&[]);
     first.kill();
     third.kill();
     second.wait_until(|server| server.connect().call("GET k").starts_with('-'));

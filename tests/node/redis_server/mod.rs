@@ -20,6 +20,7 @@ mod outdated;
 mod process_list;
 mod reload;
 mod replies;
+mod rewinds;
 mod scripts;
 pub(crate) mod server;
 mod sizes;

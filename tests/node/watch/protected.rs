@@ -181,6 +181,21 @@ fn a_new_rule_covers_older_keys_at_once() {
     assert!(changes(&node, "cfg:", &start).is_none_or(|found| found.len() == 1));
 }
 
+/// Goal: a position also lasts if the snapshot is from a later term than it.
+#[test]
+fn a_lane_outlasts_several_terms() {
+    let (directory, mut node) = alone(&[]);
+    rule(&node, "never", "cfg:");
+    let start = position(&node);
+    for written in 1..=3 {
+        put(&node, "cfg:a", b"v");
+        assert_eq!(node.send("POST", "/v1/admin/compact", &[], b"").status, 200);
+        node.terminate();
+        node = Node::start(directory.path());
+        assert_eq!(changes(&node, "cfg:", &start).map(|all| all.len()), Some(written));
+    }
+}
+
 /// Goal: a clean restart after a snapshot changes no reason and ends no lane. A damaged or outdated file is ignored.
 #[test]
 fn reasons_and_lanes_outlast_a_clean_restart() {

@@ -16,6 +16,7 @@
 //! * A reader that has caught up is parked. The first entry with a key of its prefix wakes it and becomes its position.
 //!   So writes to other keys cost it nothing, and never push it out of the ring.
 //! * Apply never waits for a reader.
+//! * A position carries the stamp of an entry at or after the last one that it has seen. So [`stamps`] can tell one of a lost log.
 //!
 //! The feed is in no snapshot. A start fills it from the log that it replays. The lanes also outlast a clean stop
 //! in the [memento](super::memento).
@@ -24,6 +25,7 @@ mod lanes;
 mod parked;
 mod reader;
 mod ring;
+mod stamps;
 #[cfg(test)]
 mod tests;
 

@@ -6,12 +6,13 @@ use bytes::Bytes;
 use tokio::sync::oneshot::{self, Receiver};
 
 use super::ring::{Compacted, Feed};
-use crate::model::{Database, EvictionRules, Position};
+use crate::model::{Database, EvictionRules, History, Position};
 use crate::store::Events;
 
 /// Reads the feed in order. It may skip the events of other databases, and of keys without its prefix.
 pub(crate) struct FeedReader {
     feed: Arc<Feed>,
+    cluster: u128,
     database: Database,
     prefix: Bytes,
     position: Position,
@@ -20,8 +21,15 @@ pub(crate) struct FeedReader {
 }
 
 impl FeedReader {
-    pub(crate) fn new(feed: Arc<Feed>, database: Database, prefix: Bytes, position: Position) -> FeedReader {
-        FeedReader { feed, database, prefix, position, parked: None }
+    /// The position must have passed [`Feed::check`].
+    pub(crate) fn new(
+        feed: Arc<Feed>,
+        cluster: u128,
+        database: Database,
+        prefix: Bytes,
+        position: Position,
+    ) -> FeedReader {
+        FeedReader { feed, cluster, database, prefix, position, parked: None }
     }
 
     /// The position of the next event.
@@ -32,26 +40,27 @@ impl FeedReader {
     /// Moves the position to the next entry with events, and returns its events of that entry. Parks the reader if there
     /// is none.
     pub(crate) fn peek(&mut self) -> Result<Option<Arc<Events>>, Compacted> {
-        let cluster = self.position.cluster;
+        let cluster = self.cluster;
         let mut ring = self.feed.0.lock();
         if let Some((_, wakeup)) = &mut self.parked {
             // Apply wakes readers under the lock, so no entry up to the end concerns one that still waits.
             let Ok(index) = wakeup.try_recv() else {
-                self.position = Position::before(cluster, ring.end);
+                self.position = ring.end_in(cluster);
                 return Ok(None);
             };
-            (self.position, self.parked) = (Position::before(cluster, index), None);
+            self.position = Position::before(self.position.history, index);
+            self.parked = None;
         }
         let mut index = self.position.index;
         if let Some(events) = ring.seek_prefix(self.database, &self.prefix, &mut index)? {
-            if index > self.position.index {
-                self.position = Position::before(cluster, index);
-            }
+            let ordinal = if index > self.position.index { 0 } else { self.position.ordinal };
+            self.position =
+                Position { history: History::new(cluster, ring.stamps.at(index)), index, ordinal };
             return Ok(Some(events));
         }
         let (sender, wakeup) = oneshot::channel();
         self.parked = Some((ring.parked.insert(self.prefix.clone(), sender), wakeup));
-        self.position = Position::before(cluster, ring.end);
+        self.position = ring.end_in(cluster);
         Ok(None)
     }
 
@@ -64,7 +73,7 @@ impl FeedReader {
         if let Some((ticket, _)) = self.parked.take() {
             ring.parked.remove(&self.prefix, ticket);
         }
-        self.position = Position::before(self.position.cluster, ring.end);
+        self.position = ring.end_in(self.cluster);
         drop(ring);
         entries.sort_by_key(|(index, _)| *index);
         Some(entries.into_iter().map(|(_, events)| events).collect())
@@ -79,7 +88,9 @@ impl FeedReader {
     pub(crate) async fn readable(&mut self) {
         let Some((_, wakeup)) = &mut self.parked else { return tokio::task::yield_now().await };
         let index = wakeup.await.expect("the feed outlives its readers, and wakes each that it forgets");
-        (self.position, self.parked) = (Position::before(self.position.cluster, index), None);
+        let stamp = self.feed.0.lock().stamps.at(index);
+        self.position = Position::before(History::new(self.cluster, stamp), index);
+        self.parked = None;
     }
 }
 

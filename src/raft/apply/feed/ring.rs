@@ -8,7 +8,8 @@ use tokio::time::{Duration, Instant};
 
 use super::lanes::{Lanes, SavedLane, cost};
 use super::parked::Parked;
-use crate::model::{Cause, Database, EvictionRules, Timestamp};
+use super::stamps::Stamps;
+use crate::model::{Cause, Database, EvictionRules, History, Position, Stamp, Timestamp};
 use crate::sizing::MAX_FEED_BYTES;
 use crate::store::Events;
 
@@ -33,6 +34,7 @@ pub(super) struct Ring {
     pub(super) end: u64,
     pub(super) parked: Parked,
     pub(super) lanes: Lanes,
+    pub(super) stamps: Stamps,
     /// The hash of the rules that the lanes follow.
     rules_hash: u64,
     bytes: u64,
@@ -58,6 +60,11 @@ impl Ring {
             self.extension = Some(Extension { bytes, until: Instant::now() + LONG_MESSAGE_TIME });
         }
         self.max_unread_bytes.unwrap_or(self.max_bytes).saturating_add(bytes)
+    }
+
+    /// The position after the last applied entry.
+    pub(super) fn end_in(&self, cluster: u128) -> Position {
+        Position::before(History::new(cluster, self.stamps.last()), self.end)
     }
 
     /// Moves `index` to the next entry with events and returns them, or else to the end.
@@ -93,7 +100,7 @@ impl Ring {
 
 impl Feed {
     /// The feed of a store that has applied the entry at `index`.
-    pub(crate) fn new(index: u64) -> Feed {
+    pub(crate) fn new(index: u64, stamp: Stamp) -> Feed {
         let (entries, parked, lanes) = Default::default();
         let (floor, end) = (index + 1, index + 1);
         Feed(Mutex::new(Ring {
@@ -102,6 +109,7 @@ impl Feed {
             end,
             parked,
             lanes,
+            stamps: Stamps::new(index, stamp),
             rules_hash: 0,
             bytes: 0,
             max_bytes: MAX_FEED_BYTES,
@@ -157,6 +165,27 @@ impl Feed {
         ring.lanes.recall(saved, max_bytes);
     }
 
+    /// See [`Stamps::save`].
+    pub(crate) fn save_stamps(&self, index: u64) -> Vec<(u64, Stamp)> {
+        self.0.lock().stamps.save(index)
+    }
+
+    /// See [`Stamps::recall`].
+    pub(crate) fn recall_stamps(&self, saved: Vec<(u64, Stamp)>) {
+        self.0.lock().stamps.recall(saved);
+    }
+
+    /// The position after the last applied entry.
+    pub(crate) fn end_in(&self, cluster: u128) -> Position {
+        self.0.lock().end_in(cluster)
+    }
+
+    /// Fails for a position of another cluster, or of a history that this one has lost.
+    pub(crate) fn check(&self, cluster: u128, position: Position) -> Result<(), Compacted> {
+        let stamp = position.history.stamp_in(cluster).ok_or(Compacted)?;
+        self.0.lock().stamps.agree(stamp, position.seen_end()).then_some(()).ok_or(Compacted)
+    }
+
     /// The index after the last applied entry.
     pub(crate) fn end(&self) -> u64 {
         self.0.lock().end
@@ -173,7 +202,7 @@ impl Feed {
     }
 
     /// Adds an applied entry. The newest events stay, even if they are larger than the ring.
-    pub(crate) fn push(&self, index: u64, events: Option<Events>) {
+    pub(crate) fn push(&self, index: u64, stamp: Stamp, events: Option<Events>) {
         // Declared first, so that large values are freed after the lock is released.
         let mut dropped = Vec::new();
         let mut ring = self.0.lock();
@@ -182,6 +211,7 @@ impl Feed {
             "the feed gets each entry once, in the order of the log"
         );
         ring.end = index + 1;
+        ring.stamps.push(index, stamp);
         let Some(events) = events else { return };
         if events.headers().iter().any(|header| header.cause == Cause::Clear) {
             ring.parked.wake_all(index);
@@ -202,12 +232,13 @@ impl Feed {
     }
 
     /// Starts anew after the snapshot at `index` has replaced the store. All readers have missed events.
-    pub(crate) fn reset(&self, index: u64) {
+    pub(crate) fn reset(&self, index: u64, stamp: Stamp) {
         let mut ring = self.0.lock();
         let missed = ring.end;
         ring.parked.wake_all(missed);
         let dropped = (std::mem::take(&mut ring.entries), std::mem::take(&mut ring.lanes));
         ring.rules_hash = 0;
+        ring.stamps = Stamps::new(index, stamp);
         (ring.floor, ring.end, ring.bytes) = (index + 1, index + 1, 0);
         drop(ring);
         drop(dropped);

@@ -11,14 +11,14 @@ use super::parked::Parked;
 use super::ring::LONG_MESSAGE_TIME;
 use super::*;
 use crate::model::{
-    Command, Condition, Database, Expiry, Key, Message, Mutation, Position, Round, Signal, Timestamp,
-    Transaction,
+    Command, Condition, Database, Expiry, History, Key, Message, Mutation, Position, Round, Signal, Stamp,
+    Timestamp, Transaction,
 };
 use crate::store::{Effects, Prebuilt, Store};
 
 /// A feed of 4 KiB.
 fn feed() -> Arc<Feed> {
-    let feed = Arc::new(Feed::new(0));
+    let feed = Arc::new(Feed::new(0, Stamp(0)));
     feed.resize(4 << 10, 4 << 10);
     feed
 }
@@ -33,7 +33,7 @@ fn write(feed: &Feed, keys: &[&'static str]) {
             Command::Set { key, value: "v".into(), expiry: Expiry::Never, condition: Condition::Always };
         store.transact(&Transaction::single(set), &[], &mut effects);
     }
-    feed.push(feed.end(), effects.events().take());
+    feed.push(feed.end(), Stamp(0), effects.events().take());
 }
 
 /// Applies one entry of the time `at` that publishes a message of this size.
@@ -46,15 +46,16 @@ fn publish(feed: &Feed, at: Timestamp, bytes: usize) {
     assert!(store.apply_round((at, &[]), &round, Prebuilt::default(), &mut effects));
     let mut events = effects.events().take().expect("it has a message");
     events.at = at;
-    feed.push(feed.end(), Some(events));
+    feed.push(feed.end(), Stamp(0), Some(events));
 }
 
 fn reader(feed: &Arc<Feed>, prefix: &'static str, index: u64, ordinal: usize) -> FeedReader {
     FeedReader::new(
         Arc::clone(feed),
+        1,
         Database::DEFAULT,
         prefix.into(),
-        Position { cluster: 1, index, ordinal },
+        Position { history: History::new(1, Stamp(0)), index, ordinal },
     )
 }
 
@@ -137,7 +138,7 @@ fn a_snapshot_ends_all_readers() {
     let feed = feed();
     let mut idle = reader(&feed, "b", 1, 0);
     assert_eq!(read(&mut idle).as_deref(), Ok(""));
-    feed.reset(7);
+    feed.reset(7, Stamp(0));
     assert_eq!(read(&mut idle), Err(Compacted));
     assert_eq!(read(&mut reader(&feed, "", 8, 0)).as_deref(), Ok(""));
 }

@@ -17,7 +17,7 @@ use super::work::{
     ExecuteReply, ExecuteRequest, KeyMessage, ListReply, ListRequest, OrderedReply, OrderedRequest,
     ReplyMessage, Work,
 };
-use crate::model::{Policy, StoreLimits, Tag};
+use crate::model::{History, Policy, Position, Stamp, StoreLimits, Tag};
 
 #[derive(Clone, PartialEq, Message)]
 pub(crate) struct ShardRequest {
@@ -261,9 +261,17 @@ pub(crate) struct StatusReply {
     /// Whether nobody has named that policy.
     #[prost(bool, tag = "30")]
     pub(crate) has_default_policy: bool,
+    /// The [`Stamp`] of the entry before `feed_end`.
+    #[prost(fixed64, tag = "31")]
+    pub(crate) feed_stamp: u64,
 }
 
 impl StatusReply {
+    /// The position after the last entry that the responder has applied.
+    pub(crate) fn feed_end_in(&self, cluster: u128) -> Position {
+        Position::before(History::new(cluster, Stamp(self.feed_stamp)), self.feed_end)
+    }
+
     pub(crate) fn store_limits(&self) -> Option<StoreLimits> {
         let policy = *Policy::ALL.get(self.policy? as usize)?;
         Some(StoreLimits { max_bytes: self.max_bytes, max_keys: self.max_keys, policy })

@@ -1,0 +1,81 @@
+//! [`Epochs`]: each leader begins an epoch, and one that may have lost writes raises the revision with it.
+//!
+//! Invariants, from level 11 on:
+//!
+//! * A leader whose [`Rewind`] is due serves nothing before that raise is committed.
+//! * A node forgets the rewind only after it has caught up with a leader that serves. That leader has made the raise, or has
+//!   never lost a write.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use tokio::time::{Instant, sleep};
+
+use crate::boxed::spawn_blocking;
+use crate::directory::Directory;
+use crate::model::{Operation, Principal, Timestamp, Transaction, Version};
+use crate::raft::datadir::Rewind;
+use crate::raft::proposal::WriteOptions;
+use crate::raft::propose::Batcher;
+use crate::raft::read::ReadBarrier;
+use crate::system::random_id;
+
+/// How long one attempt to begin an epoch, or to catch up, may take.
+const TIMEOUT: Duration = Duration::from_secs(5);
+
+const RETRY_DELAY: Duration = Duration::from_millis(500);
+
+pub(super) struct Epochs {
+    rewind: Mutex<Rewind>,
+}
+
+impl Epochs {
+    pub(super) fn new(rewind: Rewind) -> Epochs {
+        Epochs { rewind: Mutex::new(rewind) }
+    }
+
+    pub(super) fn is_raise_due(&self) -> bool {
+        *self.rewind.lock() == Rewind::Due
+    }
+
+    /// The number of revisions that this process has skipped.
+    pub(super) fn skipped_revisions(&self) -> u64 {
+        if let Rewind::Done(step) = *self.rewind.lock() { step } else { 0 }
+    }
+
+    /// Begins an epoch, if the disks take its entry. Without it, the term still tells the next entries from earlier ones.
+    pub(super) async fn begin(&self, batcher: &Batcher) {
+        propose(batcher, 0).await;
+    }
+
+    /// Begins an epoch whose versions exceed all that the store may have given out beyond `revision`.
+    pub(super) async fn begin_with_raise(&self, batcher: &Batcher, revision: u64, now: Timestamp) {
+        let step = Version(revision).restore_step(now.0);
+        while !propose(batcher, revision + step).await {
+            sleep(RETRY_DELAY).await;
+        }
+        *self.rewind.lock() = Rewind::Done(step);
+        tracing::info!(revision = revision + step, "the revision has risen above those of any lost writes");
+    }
+
+    /// Forgets a rewind that is due, once the node has caught up with a leader.
+    pub(super) async fn end_rewind(&self, barrier: &Arc<ReadBarrier>, directory: Directory) {
+        while barrier.wait(false, Instant::now() + TIMEOUT).await.is_err() {
+            sleep(RETRY_DELAY).await;
+        }
+        if self.is_raise_due() {
+            *self.rewind.lock() = Rewind::None;
+        }
+        // If this fails, the next start raises the revision once more.
+        _ = spawn_blocking(move || directory.mark_as_original()).await;
+    }
+}
+
+/// Returns whether the entry has applied.
+async fn propose(batcher: &Batcher, revision: u64) -> bool {
+    let begin = Operation::BeginEpoch { id: random_id() as u64, revision };
+    let transaction = Transaction { principal: Principal::Node, ..Transaction::single(begin.into()) };
+    let options = WriteOptions::until(Instant::now() + TIMEOUT);
+    batcher.write(Arc::new(transaction), Vec::new(), &options).await.is_ok()
+}
