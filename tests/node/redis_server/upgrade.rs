@@ -1,4 +1,4 @@
-//! A single server of the last release that is still below the floor.
+//! A single server of the last release.
 
 use kvorum::model::Level;
 
@@ -6,6 +6,8 @@ use super::narrowed::{FILE, is_wide, recorded};
 use super::server::Server;
 use crate::harness::PROGRAM;
 use crate::harness::fixture::Fixture;
+use crate::harness::ports::free_port;
+use crate::harness::rewind::Seen;
 
 /// The program and the level of each start: the last release, the upgrade, a rollback, and the upgrade again.
 fn starts() -> [(String, u16); 4] {
@@ -51,4 +53,37 @@ fn narrowed_users_stay_narrow() {
         );
         server.stop();
     }
+}
+
+/// Goal: until the raise, each version resumes the positions of the other, also after this one has noticed lost writes.
+#[test]
+#[ignore = "needs the last release in KVORUM_RELEASED_BIN: `.ci/run full` runs it"]
+fn positions_outlast_an_upgrade_and_a_rollback() {
+    let [(release, _), ..] = starts();
+    let (mut server, http) = (Server::new(), free_port());
+    server.set("KVORUM_HTTP__LISTEN", http);
+    let run = |server: &mut Server, program: &str, earlier: &[&Seen]| {
+        server.program = program.to_owned();
+        server.start(&[]);
+        let seen = Seen::write(http, "lock", 3);
+        earlier.iter().for_each(|earlier| earlier.assert_kept(http, seen.token));
+        server.stop();
+        seen
+    };
+    let first = run(&mut server, &release, &[]);
+    let second = run(&mut server, PROGRAM, &[&first]);
+    let archive = server.pack();
+    let lost = run(&mut server, &release, &[&first, &second]);
+    assert_eq!(lost.token, first.token + 6);
+
+    server.unpack(&archive);
+    let restored = run(&mut server, PROGRAM, &[]);
+    let rolled_back = run(&mut server, &release, &[&restored]);
+    assert!(restored.token > lost.token + 3 && rolled_back.token == restored.token + 3);
+
+    server.program = PROGRAM.to_owned();
+    server.start(&[]);
+    server.administer(&["cluster", "level", "raise"]);
+    rolled_back.assert_kept(http, Seen::write(http, "lock", 1).token);
+    lost.assert_lost(http);
 }
