@@ -5,7 +5,6 @@
 
 x-bucket-variables: &bucket-variables ${KVORUM_BUCKET_DIR:-../bucket}/aws.env
 x-bucket: &bucket ${KVORUM_BUCKET_DIR:-../bucket}:/bucket:ro,z
-x-first: &first ${REDIS_VOLUME}:/kvorum-1:ro
 
 x-check: &check
   # The first start loads the files of Redis.
@@ -41,12 +40,12 @@ services:
   kvorum-2:
     <<: *node
     hostname: kvorum-2
-    volumes: ["kvorum-2:/data", *first, "kvorum-cluster:/cluster", "./start-node:/etc/start-node:ro,z", *bucket]
+    volumes: ["kvorum-2:/data", "kvorum-cluster:/cluster", "./start-node:/etc/start-node:ro,z", *bucket]
 
   kvorum-3:
     <<: *node
     hostname: kvorum-3
-    volumes: ["kvorum-3:/data", *first, "kvorum-cluster:/cluster", "./start-node:/etc/start-node:ro,z", *bucket]
+    volumes: ["kvorum-3:/data", "kvorum-cluster:/cluster", "./start-node:/etc/start-node:ro,z", *bucket]
 
   redis:
     extends: {file: ../services.yaml, service: proxy}
