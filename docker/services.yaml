@@ -213,16 +213,17 @@ services:
       KVORUM_BACKUP_URL: ${KVORUM_BACKUP_URL:-}
       KVORUM_BUCKET_DIR: ${KVORUM_BUCKET_DIR:-}
       # The variables that bucket/aws.env must pass on. That file cannot see those in the `env_file` of an `include`.
+      # With a directory of the user, they do not count, so the shell must not change this container.
       GIVEN_VARIABLES: >-
-        ${AWS_ACCESS_KEY_ID:+AWS_ACCESS_KEY_ID}
-        ${AWS_SECRET_ACCESS_KEY:+AWS_SECRET_ACCESS_KEY}
-        ${AWS_SESSION_TOKEN:+AWS_SESSION_TOKEN}
-        ${AWS_REGION:+AWS_REGION}
-        ${AWS_DEFAULT_REGION:+AWS_DEFAULT_REGION}
-        ${AWS_ENDPOINT_URL:+AWS_ENDPOINT_URL}
-        ${AWS_EC2_METADATA_DISABLED:+AWS_EC2_METADATA_DISABLED}
-        ${AWS_TIMEOUT:+AWS_TIMEOUT}
-        ${AWS_CONDITIONAL_PUT:+AWS_CONDITIONAL_PUT}
+        ${KVORUM_BUCKET_DIR:-${AWS_ACCESS_KEY_ID:+AWS_ACCESS_KEY_ID}}
+        ${KVORUM_BUCKET_DIR:-${AWS_SECRET_ACCESS_KEY:+AWS_SECRET_ACCESS_KEY}}
+        ${KVORUM_BUCKET_DIR:-${AWS_SESSION_TOKEN:+AWS_SESSION_TOKEN}}
+        ${KVORUM_BUCKET_DIR:-${AWS_REGION:+AWS_REGION}}
+        ${KVORUM_BUCKET_DIR:-${AWS_DEFAULT_REGION:+AWS_DEFAULT_REGION}}
+        ${KVORUM_BUCKET_DIR:-${AWS_ENDPOINT_URL:+AWS_ENDPOINT_URL}}
+        ${KVORUM_BUCKET_DIR:-${AWS_EC2_METADATA_DISABLED:+AWS_EC2_METADATA_DISABLED}}
+        ${KVORUM_BUCKET_DIR:-${AWS_TIMEOUT:+AWS_TIMEOUT}}
+        ${KVORUM_BUCKET_DIR:-${AWS_CONDITIONAL_PUT:+AWS_CONDITIONAL_PUT}}
     volumes: ["./bucket/check-keys:/etc/check-keys:ro,z"]
     # Without a check, `up --wait` could see it running just before it fails.
     healthcheck:
