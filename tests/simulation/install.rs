@@ -321,6 +321,7 @@ fn a_log_that_continues_its_snapshot_stays() {
 
 /// Goal: `kvorum recover` applies no entry that the snapshot has replaced.
 #[test]
+#[cfg_attr(replay, ignore = "a restore waits for its log on a channel, which blocks the turns of a replay")]
 fn a_recovery_ignores_the_replaced_entries() {
     with_stage(LONGER, async |stage, random| {
         let image = stage.image_before_truncation();
