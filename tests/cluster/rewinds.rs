@@ -2,7 +2,7 @@
 
 use super::identity::restarted_machine;
 use crate::harness::cluster::{Cluster, await_ready, cluster, leader_of, settled};
-use crate::harness::rewind::{Seen, copy, replace, revert_volume};
+use crate::harness::rewind::{Seen, copy, replace, revert_volume, start_on_copy};
 use crate::harness::shards::{HIGH, pair};
 use crate::harness::{Node, program};
 
@@ -47,7 +47,7 @@ fn a_failover_ends_no_position_and_skips_no_version() {
     let place = places.place_of_missing(&nodes);
     copy(&places.path(place), &places.directory_of("moved"));
     replace(&places.directory_of("moved"), &places.path(place));
-    let moved = places.start(place);
+    let moved = start_on_copy(&places.path(place), || places.start(place));
     await_ready(&moved);
     settled(&moved, 3, 3);
     let id = cluster(&moved)["node"].to_string();

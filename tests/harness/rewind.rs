@@ -7,6 +7,7 @@ use std::process::Command;
 
 use serde_json::Value;
 
+use super::eventually;
 use super::http::{Connection, Response};
 
 /// A lock's last fencing token, and the position after each of its writes.
@@ -84,4 +85,14 @@ pub fn replace(from: &Path, to: &Path) {
 pub fn revert_volume(from: &Path, to: &Path) {
     replace(from, to);
     fs::remove_file(to.join("created.json")).expect("the record of the original");
+}
+
+/// Runs `start` on a copied directory, and waits until the node has made it the original. A node that stops before that raises
+/// its versions once more.
+pub fn start_on_copy<T>(directory: &Path, start: impl FnOnce() -> T) -> T {
+    let record = || fs::read(directory.join("created.json")).expect("the record of the original");
+    let copied = record();
+    let started = start();
+    eventually("the copy is the original", || (record() != copied).then_some(()));
+    started
 }
