@@ -60,7 +60,12 @@ impl Rewind {
         match replay.save_beyond_log(directory, identity.cluster, entries) {
             Ok(()) => Ok(Rewind::Done(step)),
             // A full disk must not keep the node from serving its reads and a flush.
-            Err(OpenError::NoSpace(_)) => Ok(Rewind::Due),
+            Err(OpenError::NoSpace(_)) => {
+                tracing::warn!(
+                    "the disk is too full to skip the versions of lost writes, so fencing tokens may repeat; free space and restart"
+                );
+                Ok(Rewind::Due)
+            }
             Err(error) => Err(error),
         }
     }

@@ -28,11 +28,12 @@ const RETRY_DELAY: Duration = Duration::from_millis(500);
 
 pub(super) struct Epochs {
     rewind: Mutex<Rewind>,
+    directory: Directory,
 }
 
 impl Epochs {
-    pub(super) fn new(rewind: Rewind) -> Epochs {
-        Epochs { rewind: Mutex::new(rewind) }
+    pub(super) fn new(rewind: Rewind, directory: Directory) -> Epochs {
+        Epochs { rewind: Mutex::new(rewind), directory }
     }
 
     pub(super) fn is_raise_due(&self) -> bool {
@@ -55,18 +56,23 @@ impl Epochs {
         while !propose(batcher, revision + step).await {
             sleep(RETRY_DELAY).await;
         }
-        *self.rewind.lock() = Rewind::Done(step);
+        self.forget(Rewind::Done(step)).await;
         tracing::info!(revision = revision + step, "the revision has risen above those of any lost writes");
     }
 
     /// Forgets a rewind that is due, once the node has caught up with a leader.
-    pub(super) async fn end_rewind(&self, barrier: &Arc<ReadBarrier>, directory: Directory) {
+    pub(super) async fn end_rewind(&self, barrier: &Arc<ReadBarrier>) {
         while barrier.wait(false, Instant::now() + TIMEOUT).await.is_err() {
             sleep(RETRY_DELAY).await;
         }
         if self.is_raise_due() {
-            *self.rewind.lock() = Rewind::None;
+            self.forget(Rewind::None).await;
         }
+    }
+
+    async fn forget(&self, outcome: Rewind) {
+        *self.rewind.lock() = outcome;
+        let directory = self.directory.clone();
         // If this fails, the next start raises the revision once more.
         _ = spawn_blocking(move || directory.mark_as_original()).await;
     }

@@ -62,7 +62,7 @@ impl Host {
     ) -> Host {
         Host {
             identity,
-            epochs: Arc::new(Epochs::new(rewind)),
+            epochs: Arc::new(Epochs::new(rewind, directory.clone())),
             directory,
             lock: Mutex::new(Some(lock)),
             wal,

@@ -81,8 +81,7 @@ impl Group {
         );
         if self.host.epochs.is_raise_due() {
             self.spawn("raft-rewind", |group| async move {
-                let Host { epochs, directory, .. } = &*group.host;
-                group.until_stopped(epochs.end_rewind(&group.barrier, directory.clone())).await;
+                group.until_stopped(group.host.epochs.end_rewind(&group.barrier)).await;
             });
         }
         self.spawn("raft-lead", |group| async move { group.until_stopped(group.leadership.run()).await });

@@ -10,7 +10,7 @@ use super::reload::backup;
 use super::server::Server;
 use crate::harness::ports::free_port;
 use crate::harness::program;
-use crate::harness::rewind::{Seen, copy, replace, revert_volume, start_on_copy};
+use crate::harness::rewind::{Seen, copy, replace, revert_volume};
 
 const LEVELS: [Level; 2] = [Level::ACCESS, Level::EPOCHS];
 
@@ -123,7 +123,7 @@ fn a_restart_ends_no_position_and_skips_no_version() {
     for level in LEVELS {
         let (mut server, http) = stopped(level);
         server.unpack(&server.pack());
-        start_on_copy(&server.path("kvorum"), || server.start(&[]));
+        server.start(&[]);
         let first = Seen::write(http, "lock", 1);
         server.stop();
         server.set("KVORUM_CLUSTER__MAX_LEVEL", Level::EPOCHS);
