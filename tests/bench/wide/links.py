@@ -37,13 +37,15 @@ class Link:
 
 
 class Parsed(Link):
-    """For the setup: runs a command, and returns its reply."""
+    """Runs a command, and returns its reply."""
 
     def __call__(self, *words):
         return self.call(encode(words))
 
     def read(self, count=1):
         line = self.until(b"\r\n")[:-2].decode()
+        if line in ("*-1", "$-1"):
+            return None
         if line[0] == "*":
             return [self.read() for _ in range(int(line[1:]))]
         if line[0] == "$":

@@ -3,6 +3,7 @@
 import contextlib
 import os
 import pathlib
+import re
 import resource
 import shlex
 import subprocess
@@ -13,7 +14,7 @@ import time
 sys.path.append(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 from catalog import need
-from cluster import kvorums
+from cluster import begin_second_segment, kvorums
 from links import Http, Parsed, Resp, encode, request
 from resp import KvorumForRedisClients
 from rig import ROOT, cpu_seconds, free_port, programs
@@ -22,10 +23,13 @@ BIN = os.path.abspath(os.environ.get("KVORUM_BIN", ROOT / "target/release/kvorum
 
 
 class Server:
-    """One side of a row, with all its processes."""
+    """One side of a row, with all its processes. A side with a `binary` is Kvorum."""
 
-    def __init__(self, stack, name, flags="", env=None):
-        self.name, self.is_ours, self.stack, self.processes, self.excluded = name, name == "Kvorum", stack, [], 0
+    def __init__(self, stack, name, flags="", env=None, binary=None):
+        self.name, self.stack, self.processes = name, stack, []
+        self.binary, self.is_ours = binary, binary is not None
+        self.excluded, self.paused = 0, 0  # seconds
+        self.members, self.nodes = None, []  # of three Kvorum nodes; `nodes` starts with the leader
         self.folder = stack.enter_context(tempfile.TemporaryDirectory(ignore_cleanup_errors=True))
         self.port, self.http, self.tls, self.heard = free_port(), free_port(), free_port(), None
         self.flags, self.env = (
@@ -50,15 +54,16 @@ class Server:
             )
             return self.wait(lambda: b"true" in Http(self).call(request("GET", "/health")))
         flags = f"--bind 127.0.0.1 --port {self.port} --maxmemory 256mb --maxmemory-policy allkeys-lru {self.flags}"
-        self.spawn([*([BIN, "redis-server"] if self.is_ours else ["valkey-server"]), *shlex.split(flags)])
+        self.spawn([*([self.binary, "redis-server"] if self.is_ours else ["valkey-server"]), *shlex.split(flags)])
         return self.wait(lambda: self.redis()("DBSIZE") == keys)
 
     def start_three(self):
         if self.is_ours:
-            programs["kvorum"] = BIN
-            members = self.stack.enter_context(kvorums(self.folder, KvorumForRedisClients))
-            leader = members.servers[members.leader()]
-            self.processes = [member.process for member in members.servers]
+            programs["kvorum"] = self.binary
+            self.members = self.stack.enter_context(kvorums(self.folder, KvorumForRedisClients))
+            leader = self.members.servers[self.members.leader()]
+            self.nodes = [leader, *(node for node in self.members.servers if node is not leader)]
+            self.processes = [node.process for node in self.nodes]
             self.port, self.http = leader.redis_port, leader.port
             return self.wait(lambda: self.redis()("HDEL", "none", "none") == 0 and self.redis()("XLEN", "none") == 0)
         self.flags += " --appendfsync always --repl-diskless-sync-delay 0"
@@ -67,6 +72,18 @@ class Server:
             flags = f"--bind 127.0.0.1 --port {free_port()} --replicaof 127.0.0.1 {self.port} {self.flags}"
             self.spawn(["valkey-server", *shlex.split(flags)], tempfile.mkdtemp(dir=self.folder))
         return self.wait(lambda: self.redis()("INFO", "replication").count("state=online") == 2)
+
+    def settle(self):
+        """Waits until three new nodes sync as fast as they will from then on."""
+        begin_second_segment(self.members)
+
+    def ports(self):
+        """The Redis ports that take writes. The first is the leader's."""
+        return [node.redis_port for node in self.nodes] or [self.port]
+
+    def need_same_leader(self):
+        """An election moves the clients between leader and followers, which changes their cost."""
+        need(not self.nodes or self.nodes[0].stats()["role"] == "leader", f"the leader of {self.name} has changed")
 
     def wait(self, is_done):
         end = time.monotonic() + 300
@@ -119,6 +136,15 @@ class Server:
             )
             seconds += cpu_seconds(process.pid) + ticks / os.sysconf("SC_CLK_TCK")
         return seconds
+
+    def entries(self):
+        """The log entries that Kvorum has committed."""
+        return int(re.search(r"master_repl_offset:(\d+)", self.redis()("INFO", "replication"))[1])
+
+    def pause(self, seconds):
+        """Leaves the server idle. The pause counts toward the length of a round."""
+        time.sleep(seconds)
+        self.paused += seconds
 
     @contextlib.contextmanager
     def uncounted(self):

@@ -12,7 +12,6 @@ from catalog import MILLION, VALUE, need, row
 from data import TYPES
 from links import Grpc, Http, Resp, encode, proto, request
 from loads import pipeline, spread, waves
-from sides import BIN
 from web import store
 
 # A million keys, of which ten start with `user:77777:`
@@ -71,7 +70,9 @@ million("scan-prefix")(lambda server: scan(server, "MATCH user:77777:* COUNT 100
 million("keys-match")(lambda server: need(len(server.redis()("KEYS", "*:77777:*")) == 10, "keys are missing"))
 million("keys-prefix")(lambda server: need(len(server.redis()("KEYS", "user:77777:*")) == 10, "keys are missing"))
 million("cli-keys")(
-    lambda server: has_all(server.run(BIN, "keys") if server.is_ours else server.cli("--scan", "--count", "1000"))
+    lambda server: has_all(
+        server.run(server.binary, "keys") if server.is_ours else server.cli("--scan", "--count", "1000")
+    )
 )
 
 
@@ -83,14 +84,17 @@ def copying(name, copy):
 
 
 def export(server):
-    server.run(BIN, "export", "copy.rdb") if server.is_ours else server.cli("--rdb", "copy.rdb")
+    server.run(server.binary, "export", "copy.rdb") if server.is_ours else server.cli("--rdb", "copy.rdb")
     size = os.path.getsize(path := os.path.join(server.folder, "copy.rdb"))
     os.remove(path)
     return size
 
 
 copying("save", lambda server: server.load(["SAVE"]) or os.path.getsize(os.path.join(server.folder, "dump.rdb")))
-copying("backup", lambda server: len(server.run(BIN, "backup", "-") if server.is_ours else server.cli("--rdb", "-")))
+copying(
+    "backup",
+    lambda server: len(server.run(server.binary, "backup", "-") if server.is_ours else server.cli("--rdb", "-")),
+)
 copying("export", export)
 
 
@@ -159,7 +163,7 @@ def stream(server, step, count, depth):
 
 def compact(server):
     if server.is_ours:
-        return server.run(BIN, "compact")
+        return server.run(server.binary, "compact")
 
     def is_idle():
         return "aof_rewrite_in_progress:0" in server.redis()("INFO", "persistence")
@@ -199,7 +203,7 @@ def from_dump(is_import):
                 ) as file:
                     file.write(dump())
             if is_import and server.is_ours:
-                server.start().run(BIN, "import", "source.rdb", "--url", f"redis://127.0.0.1:{server.port}")
+                server.start().run(server.binary, "import", "source.rdb", "--url", f"redis://127.0.0.1:{server.port}")
                 return need(server.redis()("DBSIZE") == MILLION, "keys are missing") or 1
             return server.start(MILLION) and 1
 

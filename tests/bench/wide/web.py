@@ -7,7 +7,6 @@ from catalog import VALUE, need, row
 from data import STRINGS, small
 from links import Grpc, Http, Resp, proto, request
 from loads import pipeline, waves
-from sides import BIN
 
 
 def http(server, step, clients=20, expected=""):
@@ -138,7 +137,8 @@ def _(server):
     server.load(["SET k v"])
     return lambda: (
         need(
-            (server.run(BIN, "get", "k") if server.is_ours else server.cli("GET", "k")).strip() == b"v", "a wrong value"
+            (server.run(server.binary, "get", "k") if server.is_ours else server.cli("GET", "k")).strip() == b"v",
+            "a wrong value",
         )
         or 1
     )
