@@ -1,14 +1,16 @@
 //! The commands that one client runs together, and their replies.
 
+use std::borrow::Cow;
 use std::ops::{AddAssign, Range};
 use std::sync::Arc;
 
-use bytes::{Buf, Bytes};
+use bytes::Bytes;
 
 use super::leader::{ScriptCall, Turn};
 use super::protocol::{Failure, Output, Protocol, Request, Requests, Tail, Token, Tokens};
 use super::spec::{Flags, Spec};
 use super::table::Lookup;
+use super::transactions::{Transactions, Unit};
 use crate::model::code::Code;
 use crate::model::{
     Command, Database, HashSlot, Key, KeyScope, Mutation, PopId, Principal, Receipts, Timestamp, Version,
@@ -44,6 +46,8 @@ pub(crate) struct Terms {
     pub(crate) protocol: Protocol,
     /// A transaction: all commands run, with nothing between them, or none does.
     pub(crate) is_atomic: bool,
+    /// The transactions within a pipeline. Such a pipeline watches no keys, and runs on one shard.
+    pub(crate) transactions: Transactions,
     /// Whether reads count as uses in the LRU order.
     pub(crate) is_touching: bool,
     /// The versions that WATCH saw. A transaction runs only if they hold; a pipeline only reports a change.
@@ -104,6 +108,8 @@ pub(crate) struct Replies {
     pub(crate) ends: Vec<u32>,
     /// The start in `bytes` and the code of each [`Failure`].
     pub(crate) failures: Vec<(usize, Code)>,
+    /// The first command of each transaction within the pipeline that has not run. Its reply is the reason.
+    pub(crate) aborted: Vec<usize>,
     /// Whether an evaluation has changed a key or published a message. A script can do so and then fail.
     pub(crate) has_written: bool,
     /// If not 0, the next command needs this much memory for its reply.
@@ -174,9 +180,28 @@ impl Call<'_> {
 }
 
 impl Terms {
+    /// Whether the commands are a transaction, or have one among them.
+    pub(crate) fn has_transaction(&self) -> bool {
+        self.is_atomic || !self.transactions.is_empty()
+    }
+
+    /// The units of the first `length` commands.
+    pub(crate) fn units(&self, length: usize) -> impl Iterator<Item = Unit> {
+        let whole = self.is_atomic.then_some(Unit { range: 0..length, is_atomic: true });
+        whole.into_iter().chain(self.transactions.units(if self.is_atomic { 0 } else { length }))
+    }
+
+    /// The terms by which one of those units is [placed](super::Target).
+    pub(crate) fn placing(&self, is_atomic: bool) -> Cow<'_, Terms> {
+        match is_atomic == self.is_atomic {
+            true => Cow::Borrowed(self),
+            false => Cow::Owned(Terms { is_atomic, ..Terms::default() }),
+        }
+    }
+
     /// Whether each command stands by itself, and its result is only its reply.
     pub(crate) fn is_ordinary(&self) -> bool {
-        !self.is_atomic
+        !self.has_transaction()
             && self.origin == 0
             && self.digest == 0
             && self.watched.is_empty()
@@ -189,15 +214,18 @@ impl Terms {
         self.origin == 0
             && self.digest == 0
             && self.receipts.is_none()
+            && self.transactions.is_empty()
             && self.victims == Victims::Any
             && (self.is_atomic || self.watched.is_empty())
     }
 
-    /// An upper bound for the size of the watched keys and the receipts in a message.
+    /// An upper bound for the size of the watched keys, the receipts and the transactions in a message.
     pub(crate) fn size(&self) -> usize {
         let watched = self.watched.iter().map(|(key, _)| WATCH_BYTES + key.as_bytes().len());
         let receipts = self.receipts.iter().map(|receipts| receipts.size());
-        watched.chain(receipts).sum::<usize>() + self.absences.len() * ABSENCE_BYTES
+        watched.chain(receipts).sum::<usize>()
+            + self.absences.len() * ABSENCE_BYTES
+            + self.transactions.ranges().len() * 2 * WORD_BYTES
     }
 
     /// Moves the absences on to the entry at `applied`. If a key `has_left` since its absence, the transaction gets a
@@ -286,7 +314,8 @@ impl Replies {
             output.end() as u32
         };
         let ends = (0..count).map(reject).collect();
-        Replies { status, ..Replies::new(output, ends) }
+        let aborted = batch.terms.transactions.ranges().iter().map(|range| range.start).collect();
+        Replies { status, aborted, ..Replies::new(output, ends) }
     }
 
     /// The replies in a bounded output, which end at `ends`.
@@ -322,6 +351,13 @@ impl Replies {
         (0..self.len()).find_map(|n| self.failure_at(self.range(n).start))
     }
 
+    /// The reason why a unit has not run, if it is an aborted transaction.
+    pub(crate) fn abortion(&self, unit: &Unit) -> Option<Failure> {
+        let first = unit.range.start;
+        let is_aborted = self.status == Status::Aborted || self.aborted.binary_search(&first).is_ok();
+        is_aborted.then(|| self.failure_at(self.range(first).start).unwrap_or(Failure::INTERNAL))
+    }
+
     /// The error that begins at a position of `bytes`.
     fn failure_at(&self, start: usize) -> Option<Failure> {
         let Token::Error(text) = Tokens(self.bytes.get(start..)?).next()? else { return None };
@@ -354,17 +390,25 @@ impl Replies {
     }
 
     /// Adds all replies to an output. Their failures keep their codes.
-    pub(crate) fn write(mut self, output: &mut Output) {
-        let mut from = 0;
-        for (at, _) in &self.failures {
-            let Some(failure) = self.failure_at(*at).filter(|_| *at >= from) else { continue };
-            output.encoded(self.bytes.slice(from..*at));
-            output.fail(&failure);
-            from = at + Tokens(&self.bytes[*at..]).reply().map_or(0, <[u8]>::len);
-        }
-        self.bytes.advance(from);
-        output.encoded(self.bytes);
+    pub(crate) fn write(self, output: &mut Output) {
+        self.write_bytes(0..self.bytes.len(), output);
         output.tail = self.tail.map(|tail| *tail);
+    }
+
+    /// As [`Replies::write`], for the replies to a unit, and without a tail.
+    pub(crate) fn write_unit(&self, Unit { range, .. }: &Unit, output: &mut Output) {
+        self.write_bytes(self.range(range.start).start..self.range(range.end - 1).end, output);
+    }
+
+    fn write_bytes(&self, range: Range<usize>, output: &mut Output) {
+        let mut from = range.start;
+        for at in self.failures_in(range.clone()).map(|(at, _)| range.start + at) {
+            let Some(failure) = self.failure_at(at).filter(|_| at >= from) else { continue };
+            output.encoded_part(&self.bytes, from..at);
+            output.fail(&failure);
+            from = at + Tokens(&self.bytes[at..]).reply().map_or(0, <[u8]>::len);
+        }
+        output.encoded_part(&self.bytes, from..range.end);
     }
 
     pub(crate) fn len(&self) -> usize {

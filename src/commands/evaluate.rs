@@ -14,6 +14,7 @@ use super::protocol::{Failure, Output};
 use super::script;
 use super::spec::Spread;
 use super::target::Target;
+use super::transactions::Unit;
 use crate::model::limits::MAX_READ_BYTES;
 use crate::model::{HashSlot, Mutation, Receipts, Rules, Signal};
 use crate::store::{Fault, Lookups, Reach, View};
@@ -133,8 +134,6 @@ fn evaluate_calls(
     }
     let mut output = Output::bounded(terms.protocol, terms.reply_bytes);
     output.reserve(calls.len() * SHORT_REPLY_BYTES);
-    output.repeats_commands = !terms.is_atomic;
-    output.may_stream = terms.takes_tail && !terms.is_atomic && leader.is_none();
     let ends = Vec::with_capacity(calls.len());
     let mut evaluation = Evaluation {
         view,
@@ -181,17 +180,22 @@ fn evaluate_calls(
 impl Evaluation<'_, '_> {
     fn transaction(&mut self, calls: &[Call<'_>], replies: &mut Replies) -> Result<(), Setback> {
         replies.saw_change = self.has_watched_change()?;
-        if replies.saw_change { Ok(()) } else { self.unit(calls) }
+        if replies.saw_change { Ok(()) } else { self.unit(calls, true) }
     }
 
     fn pipeline(&mut self, calls: &[Call<'_>], replies: &mut Replies) -> Result<(), Setback> {
-        let ended = calls.chunks(1).enumerate().try_for_each(|(n, call)| {
+        let terms = self.terms;
+        let ended = terms.transactions.units(calls.len()).try_for_each(|Unit { range, is_atomic }| {
             let is_full = self.output.tail.is_some() || self.output.is_overfull();
-            if n > 0 && (is_full || (self.pace)(self.view) != Pace::Go) {
+            if range.start > 0 && (is_full || (self.pace)(self.view) != Pace::Go) {
                 return Err(Setback::Deferred);
             }
-            match self.unit(call) {
-                Err(Setback::Failed(failure)) => self.reject(&failure),
+            match self.unit(&calls[range.clone()], is_atomic) {
+                Err(Setback::Failed(failure)) => {
+                    self.reject(&failure);
+                    self.ends.resize(range.end, self.output.end() as u32);
+                    replies.aborted.extend(is_atomic.then_some(range.start));
+                }
                 other => other?,
             }
             Ok(())
@@ -219,21 +223,19 @@ impl Evaluation<'_, '_> {
     }
 
     /// Runs commands that take effect together or not at all.
-    fn unit(&mut self, calls: &[Call<'_>]) -> Result<(), Setback> {
+    fn unit(&mut self, calls: &[Call<'_>], is_atomic: bool) -> Result<(), Setback> {
+        self.output.repeats_commands = !is_atomic;
+        self.output.may_stream = self.terms.takes_tail && !is_atomic && self.leader.is_none();
         let (start, replies, counts) = (self.output.end(), self.ends.len(), self.counts);
         let mutations = self.view.mutations().len();
         self.view.begin();
         self.view.confine(match calls {
             _ if self.terms.digest != 0 => Reach::All(self.terms.digest),
-            [call]
-                if matches!(call.spec.spread, Spread::Keys | Spread::Keyspace) && !self.terms.is_atomic =>
-            {
-                Reach::Any
-            }
+            [call] if matches!(call.spec.spread, Spread::Keys | Spread::Keyspace) && !is_atomic => Reach::Any,
             _ => Reach::ONE,
         });
         let uses_declared_keys = |call: &Call<'_>| call.is_quick() || call.spec.is_on_collections();
-        if self.terms.is_atomic || !calls.iter().all(uses_declared_keys) {
+        if is_atomic || !calls.iter().all(uses_declared_keys) {
             self.view.trace();
         }
         let scripted = self.leader.filter(|_| calls.iter().any(|call| call.spec.scripting.is_some()));
@@ -245,7 +247,7 @@ impl Evaluation<'_, '_> {
             self.view.max_work_bytes =
                 (self.view.spare_bytes / 2).clamp(MAX_READ_BYTES, MAX_SCRIPT_WORK_BYTES);
         }
-        let ended = catch_unwind(AssertUnwindSafe(|| self.run_all(calls, start)));
+        let ended = catch_unwind(AssertUnwindSafe(|| self.run_all(calls, is_atomic, start)));
         self.output.set_max_bytes(self.terms.reply_bytes);
         self.view.max_work_bytes = MAX_READ_BYTES;
         let ended = match armed {
@@ -254,7 +256,7 @@ impl Evaluation<'_, '_> {
         };
         if let Some(scope) = self.view.take_crossing()
             && matches!(ended, Ok(()) | Err(Setback::Failed(_)))
-            && self.target(calls) != Target::CrossSlot
+            && self.target(calls, is_atomic) != Target::CrossSlot
         {
             self.crossings.push(Crossing { scope, is_divisible: false });
         }
@@ -269,18 +271,18 @@ impl Evaluation<'_, '_> {
         ended
     }
 
-    fn target(&self, calls: &[Call<'_>]) -> Target {
-        Target::of(self.view.rules().unwrap_or(&Rules::default()), calls, self.terms)
+    fn target(&self, calls: &[Call<'_>], is_atomic: bool) -> Target {
+        Target::of(self.view.rules().unwrap_or(&Rules::default()), calls, &self.terms.placing(is_atomic))
     }
 
-    fn run_all(&mut self, calls: &[Call<'_>], start: usize) -> Result<(), Setback> {
+    fn run_all(&mut self, calls: &[Call<'_>], is_atomic: bool, start: usize) -> Result<(), Setback> {
         let has_origin = self.terms.origin != 0 && self.leader.is_some();
         if has_origin {
             self.view.begin_origin(self.terms.origin);
         }
         let mut drains = true;
         let has_rules = self.view.rules().is_some_and(|rules| !rules.list().is_empty());
-        let is_divided = has_rules && self.target(calls) == Target::Divided;
+        let is_divided = has_rules && self.target(calls, is_atomic) == Target::Divided;
         for (n, call) in calls.iter().enumerate() {
             if n > 0 && (self.pace)(self.view) == Pace::Stop {
                 return Err(Setback::Failed(Failure::of(

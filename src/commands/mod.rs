@@ -45,6 +45,7 @@ mod script;
 mod spec;
 mod table;
 mod target;
+mod transactions;
 
 pub(crate) use access::{
     Refusal, allows, check_admin, check_keys, check_restrictions, is_rule_name, may_monitor, names_singly,
@@ -75,3 +76,4 @@ pub(crate) use protocol::{
 pub(crate) use spec::{Control, Flags, Plan, Results, Shape, Spec, Spread, Wait, positioned};
 pub(crate) use table::{Lookup, add_redis_server_commands, all, find, named};
 pub(crate) use target::Target;
+pub(crate) use transactions::{Transactions, Unit};

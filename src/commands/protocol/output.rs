@@ -1,5 +1,7 @@
 //! Writes replies in the protocol that the client has chosen.
 
+use std::ops::Range;
+
 use bytes::Bytes;
 
 use super::double::Double;
@@ -175,6 +177,14 @@ impl Output {
         }
         self.shared_bytes += replies.len();
         self.shared.push((self.buffer.len(), replies));
+    }
+
+    /// As [`Output::encoded`], for a part of `replies`. A short part is not shared first, which would allocate.
+    pub(crate) fn encoded_part(&mut self, replies: &Bytes, range: Range<usize>) {
+        match range.len() < SHARED_BYTES {
+            true => self.buffer.extend_from_slice(&replies[range]),
+            false => self.encoded(replies.slice(range)),
+        }
     }
 
     /// The number of bytes to send.

@@ -60,7 +60,7 @@ impl Requests {
     }
 
     /// The requests, in order.
-    pub fn iter(&self) -> impl Iterator<Item = Request<'_>> {
+    pub fn iter(&self) -> impl Iterator<Item = Request<'_>> + Clone {
         let mut start = 0;
         self.ends.iter().map(move |end| {
             let spans = self.spans.get(std::mem::replace(&mut start, *end as usize)..*end as usize);

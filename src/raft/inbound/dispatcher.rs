@@ -494,6 +494,9 @@ pub(super) fn note(barrier: &ReadBarrier, append: &message::Append) {
         barrier.time.note_leader_stamp(Timestamp(stamp_ms));
         barrier.time.note_offset(ClockOffset::from_millis(append.clock_offset_ms()));
     }
+    if append.takes_transactions {
+        barrier.leader.transactions_term.store(append.vote.term, Ordering::Relaxed);
+    }
     if append.entries.is_empty() {
         barrier.leader.roster.set_quorum_lost(append.quorum_lost);
     }

@@ -146,6 +146,8 @@ impl Writes<'_> {
                 let options = &WriteOptions { tag, ..*options };
                 match route {
                     Route::Here(_) => self.evaluate_here(batch, options).await,
+                    // The caller then sends the transactions one by one.
+                    Route::There(..) if !self.is_understood(&batch, tag) => Err(WriteError::TooLarge),
                     Route::There(_, handle) if batch.size() > MAX_ROUND_BYTES => {
                         boxed(forward_long(*handle, batch, self.group.replica.level(), options)).await
                     }
@@ -157,6 +159,12 @@ impl Writes<'_> {
             }
         };
         self.at_leader(&[], options, attempt).await
+    }
+
+    /// Whether the leader of the tag's term, which alone can propose the batch, keeps its transactions atomic.
+    fn is_understood(self, batch: &Batch, tag: Option<Tag>) -> bool {
+        batch.terms.transactions.is_empty()
+            || tag.is_some_and(|tag| tag.term == self.group.leader.transactions_term.load(Ordering::Relaxed))
     }
 
     /// Runs `attempt` with the way to the leader, and waits while there is none. `reads` are the queries within the write.

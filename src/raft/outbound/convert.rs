@@ -123,6 +123,7 @@ pub(super) fn append(
         clock_offset_ms: Some(time.voters_offset().millis()),
         quorum_lost: false,
         wants_receipt: false,
+        takes_transactions: true,
     }
 }
 

@@ -18,8 +18,11 @@ pub(super) fn is_brief<'a>(
     let (mut elements, mut bytes) = (0_usize, 0_usize);
     calls.filter(|(call, _)| !call.is_quick()).all(|(call, terms)| {
         // The memory for its reply bounds the size of the elements, unless a transaction runs on to measure its replies.
-        let count =
-            call.spec.element_count.filter(|_| !terms.is_atomic).and_then(|count| count(&call.request));
+        let count = call
+            .spec
+            .element_count
+            .filter(|_| !terms.has_transaction())
+            .and_then(|count| count(&call.request));
         match count.filter(|count| *count <= MAX_ELEMENTS) {
             Some(count) => elements += count * call.key_names().count(),
             // A random choice may repeat elements, and a scan matches a pattern.

@@ -54,6 +54,8 @@ pub(crate) struct LeaderTracker {
     /// The last term in which this node has begun to transfer leadership. The voters may elect the successor at any
     /// later time, so the node has no lease for the rest of that term.
     pub(crate) transfer_term: AtomicU64,
+    /// The last term whose leader has announced that it takes the transactions within a pipeline.
+    pub(crate) transactions_term: AtomicU64,
     /// The term whose leader this node hears but [cannot connect to](super::uplink), or 0.
     pub(super) blocked_term: AtomicU64,
     /// The error of the last attempt in that term.
@@ -81,6 +83,7 @@ impl LeaderTracker {
             led_since: Mutex::default(),
             alone: Arc::default(),
             transfer_term: AtomicU64::new(0),
+            transactions_term: AtomicU64::new(0),
             blocked_term: AtomicU64::new(0),
             blocked_by: Mutex::default(),
         }

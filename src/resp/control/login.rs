@@ -43,33 +43,43 @@ pub(crate) fn admit(session: &Session, call: &Call<'_>) -> Result<(), Failure> {
     authorize(session, call)
 }
 
-/// Rejects strangers, and commands for admins.
-pub(crate) fn authorize(session: &Session, call: &Call<'_>) -> Result<(), Failure> {
+/// Whether [`authorize`] would pass a command. It records no denial.
+pub(crate) fn is_authorized(session: &Session, call: &Call<'_>) -> bool {
+    matches!(denial(session, call), Ok(None))
+}
+
+/// The reply to a user who may not call a command. Fails for a stranger.
+fn denial(session: &Session, call: &Call<'_>) -> Result<Option<Failure>, Failure> {
     let spec = call.spec;
     if is_open(session, call) {
-        return Ok(());
+        return Ok(None);
     }
     let is_for_admins = spec.flags.has(Flags::ADMIN);
     let kv = match session.shared.gate.kv() {
         // The node still starts, and knows no accounts yet.
         Err(_) if session.is_stranger() && spec.flags.has(Flags::LOADING) => return Err(Failure::NO_LOGIN),
         Err(error) if is_for_admins => return Err(error.into()),
-        Err(_) => return Ok(()),
+        Err(_) => return Ok(None),
         Ok(kv) => kv,
     };
     let principal = session.principal();
     kv.knows(&principal)?;
-    let denial = match if is_for_admins { kv.access.trusts_with(&principal, Some(spec)) } else { Ok(()) } {
+    match if is_for_admins { kv.access.trusts_with(&principal, Some(spec)) } else { Ok(()) } {
         Err(Error::Forbidden) => {
-            Some(Failure::no_command(&kv.name_of(&principal).unwrap_or_default(), spec.name))
+            Ok(Some(Failure::no_command(&kv.name_of(&principal).unwrap_or_default(), spec.name)))
         }
-        Err(error) => return Err(error.into()),
-        Ok(()) => kv.access.check_restrictions(&principal, call).err(),
-    };
-    if let Some(failure) = denial {
+        Err(error) => Err(error.into()),
+        Ok(()) => Ok(kv.access.check_restrictions(&principal, call).err()),
+    }
+}
+
+/// Rejects strangers, and commands for admins.
+pub(crate) fn authorize(session: &Session, call: &Call<'_>) -> Result<(), Failure> {
+    let spec = call.spec;
+    if let Some(failure) = denial(session, call)? {
         log::note(session, call, session.queue.is_some());
         if spec.control == Some(Control::ConfigSet) {
-            log_denial(session, kv, &call.request);
+            log_denial(session, session.shared.gate.kv()?, &call.request);
         }
         return Err(failure);
     }

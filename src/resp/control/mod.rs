@@ -21,7 +21,7 @@ pub(crate) use acl::log::note_denials;
 pub(crate) use cluster::sentinel::master_address;
 pub(crate) use cluster::topology::split as split_address;
 pub(crate) use info::info_for_script;
-pub(crate) use login::{admit, authorize, waits_for_start};
+pub(crate) use login::{admit, authorize, is_authorized, waits_for_start};
 pub(crate) use operator::connections::answer_member;
 pub(crate) use operator::monitor::{is_monitored, show};
 pub(crate) use persistence::NO_REPLICAS;

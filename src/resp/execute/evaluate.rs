@@ -97,7 +97,7 @@ pub(super) async fn execute(
         };
         Traced { calls, is_atomic, database: session.database }.cover(sampled, work).await
     };
-    note_denials(session, calls, is_atomic, &executed);
+    note_denials(session, calls, terms, &executed);
     let done = executed.as_ref().map_or(calls.len(), Executed::len);
     session.note_slow(operation, calls.get(..done).unwrap_or(calls), begun);
     let executed = executed?;

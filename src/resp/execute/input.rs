@@ -16,8 +16,10 @@ use crate::service::{Part, Share};
 /// Space for one read of the socket.
 const READ_BYTES: usize = 16 << 10;
 
-/// The same within a long pipeline of writes.
+/// The same within a long pipeline of writes. For larger requests it holds [`WIDE_READ_REQUESTS`], up to a maximum.
 const WIDE_READ_BYTES: usize = 128 << 10;
+const WIDE_READ_REQUESTS: usize = 16;
+const MAX_WIDE_READ_BYTES: usize = 1 << 20;
 
 /// Other connections run after a read or a write of this size. The budget of a task counts calls, however long they take.
 pub(crate) const YIELD_BYTES: usize = 256 << 10;
@@ -37,7 +39,7 @@ pub(crate) struct Input {
     /// The bytes after those, which arrived while a reply waited.
     ahead: VecDeque<BytesMut>,
     pub(crate) presence: Presence,
-    /// The size of the last request, if it has arrived alone. The next one tends to be alike.
+    /// The mean size of the requests that ran last. The next ones tend to be alike.
     pub(crate) last_request_bytes: usize,
 }
 
@@ -85,12 +87,15 @@ impl Input {
     /// Makes the next read larger if the budget allows it: within a pipeline, because the writes of one read share a sync, and
     /// after a large request, so that the next one needs no second read and no copy.
     pub(crate) fn widen(&mut self, is_writing_pipeline: bool) {
-        let bytes = match self.last_request_bytes {
-            _ if is_writing_pipeline => WIDE_READ_BYTES,
-            bytes @ READ_BYTES..WIDE_READ_BYTES => bytes + bytes / 8,
+        let (length, last) = (self.buffer.len(), self.last_request_bytes);
+        let bytes = match last {
+            _ if is_writing_pipeline => {
+                (WIDE_READ_REQUESTS * last).clamp(WIDE_READ_BYTES, MAX_WIDE_READ_BYTES)
+            }
+            READ_BYTES..WIDE_READ_BYTES => last + last / 8,
             _ => return,
         };
-        let is_due = self.buffer.len() == self.buffer.capacity() && self.buffer.len() < READ_BYTES;
+        let is_due = length == self.buffer.capacity() && length < bytes / 2;
         if is_due && self.share.try_hold(Part::Request, bytes) {
             let old = std::mem::replace(&mut self.buffer, BytesMut::with_capacity(bytes));
             self.buffer.extend_from_slice(&old);

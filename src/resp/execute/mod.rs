@@ -3,6 +3,7 @@
 mod batch;
 mod blocking;
 mod evaluate;
+mod exec_reply;
 mod handover;
 mod input;
 mod outlet;

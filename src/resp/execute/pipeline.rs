@@ -13,7 +13,7 @@ use super::blocking::{self, End};
 use super::outlet::Outlet;
 use super::precedence::{self, Precedence};
 use super::sink::{Allowed, Sink};
-use super::{handover, retries, subscriptions, sync, transaction};
+use super::{exec_reply, handover, retries, subscriptions, sync, transaction};
 use crate::boxed::boxed;
 use crate::commands::{Call, Control, Failure, Flags, Output, Request, Requests, Spec, named, renames};
 use crate::model::Principal;
@@ -43,7 +43,8 @@ pub(crate) async fn execute(
     let mut last = None;
     let is_monitored = control::is_monitored(session);
     session.pipeline.begin();
-    for request in requests.iter() {
+    let mut requests = requests.iter();
+    while let Some(request) = requests.next() {
         if session.open_pop.is_some() {
             boxed(outlet.deliver_pop(session, output)).await?;
         }
@@ -64,7 +65,17 @@ pub(crate) async fn execute(
             }
         }
         last = found.as_ref().ok().map(|call| call.spec);
+        let whole = match &found {
+            Ok(call) if call.spec.control == Some(Control::Multi) && !has_renames && !is_monitored => {
+                whole_transaction(session, &outlet.sink, call, &mut requests)
+            }
+            _ => None,
+        };
         match found {
+            _ if let Some(calls) = whole => {
+                (has_written, last) = (true, Some(*exec_reply::EXEC));
+                boxed(batch.join(calls, session, output, outlet)).await?;
+            }
             Err(failure) => {
                 batch.finish_early(session, output, outlet).await?;
                 refuse(session, &outlet.sink, &request, &failure, output);
@@ -102,6 +113,20 @@ pub(crate) async fn execute(
 fn find<'a>(session: &mut Session, sink: &Sink<'_>, request: Request<'a>) -> Result<Call<'a>, Failure> {
     let call = Call { spec: session.lookup.find(&request)?, request };
     sink.check(session, call)
+}
+
+/// The commands of the transaction that `multi` begins, if it can join a batch.
+fn whole_transaction<'a>(
+    session: &mut Session,
+    sink: &Sink<'_>,
+    multi: &Call<'_>,
+    requests: &mut (impl Iterator<Item = Request<'a>> + Clone),
+) -> Option<Vec<Call<'a>>> {
+    transaction::whole(session, multi, requests, |session, request| {
+        let call @ Call { spec, .. } = find(session, sink, request.in_database(session.database)).ok()?;
+        let is_exec = spec.control == Some(Control::Exec) && !session.is_before_start(spec);
+        (is_exec || !runs_alone(session, spec) && !spec.may_block(&request)).then_some(call)
+    })
 }
 
 /// Finishes the work on subscriptions and invalidations that must precede a command.
@@ -192,7 +217,29 @@ fn runs_alone(session: &Session, spec: &Spec) -> bool {
         || pause(session, spec).is_some()
 }
 
-impl Batch<'_> {
+impl<'a> Batch<'a> {
+    /// Adds a transaction. One that may belong to another shard runs by itself.
+    async fn join(
+        &mut self,
+        calls: Vec<Call<'a>>,
+        session: &mut Session,
+        output: &mut Output,
+        outlet: &mut Outlet<'_>,
+    ) -> io::Result<()> {
+        for Call { spec, .. } in &calls {
+            if subscriptions::affect(session, spec) {
+                boxed(keep_order_of_pushes(session, spec)).await;
+            }
+        }
+        let is_apart =
+            !session.is_on_cluster_port() && session.shared.gate.kv().is_ok_and(|kv| kv.shards.is_split());
+        if is_apart {
+            self.finish_early(session, output, outlet).await?;
+        }
+        self.add_transaction(calls);
+        if is_apart || self.is_full() { self.finish_early(session, output, outlet).await } else { Ok(()) }
+    }
+
     /// As [`Batch::finish`], within a pipeline. It is boxed, so that the code of a batch exists only twice.
     async fn finish_early(
         &mut self,
@@ -238,20 +285,17 @@ async fn in_parts(
     output: &mut Output,
     outlet: &mut Outlet<'_>,
 ) -> io::Result<()> {
-    let (calls, mut length) = match rest {
+    let (mut length, rest) = match rest {
         Rest::None => return Ok(()),
-        Rest::Rejected(calls) => {
-            let half = calls.len().div_ceil(2);
-            (calls, half)
-        }
-        Rest::Later(calls, done) => (calls, 2 * done),
+        Rest::Rejected(rest) => (rest.len().div_ceil(2), rest),
+        Rest::Later(rest, done) => (2 * done, rest),
     };
-    let mut calls = calls.as_slice();
-    while !calls.is_empty() {
+    let mut start = 0;
+    while start < rest.len() {
         outlet.send_if_full(session, output).await?;
         consume_budget().await;
-        let taken = length.clamp(1, calls.len());
-        let mut batch = Batch::of(calls.get(..taken).unwrap_or_default());
+        let mut batch = rest.part(start, length);
+        let taken = batch.len();
         let now = Instant::now();
         if outlet.has_given_up(now) && batch.may_write() {
             return boxed(outlet.abort(session, output)).await;
@@ -263,7 +307,7 @@ async fn in_parts(
             Rest::Rejected(_) => (0, taken.div_ceil(2)),
             Rest::Later(_, done) => (done, 2 * done),
         };
-        calls = calls.get(done..).unwrap_or_default();
+        start += done;
     }
     Ok(())
 }

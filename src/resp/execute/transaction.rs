@@ -3,12 +3,15 @@
 //! The commands of a transaction wait in the connection until EXEC. Then the commands on keys run in one entry of the
 //! log, if the watched keys still have the versions that WATCH saw, and no missing one has come and gone. Commands
 //! on the connection or the node change no key: `queued` runs each of them before or after that entry.
+//!
+//! A transaction of commands on keys that arrives [whole] needs no queue. It joins the batch of its pipeline.
 
 use std::sync::atomic::Ordering::Relaxed;
 
 use tokio::time::Instant;
 
 use super::evaluate;
+use super::exec_reply::{discarded, rejection};
 use super::precedence::yield_to_waiters;
 use super::queued::Queued;
 use crate::boxed::boxed;
@@ -18,7 +21,7 @@ use crate::model::limits::{MAX_RESULT_BYTES, MAX_TRANSACTION_COMMANDS, MAX_VALUE
 use crate::resp::control;
 use crate::resp::session::{Queue, Session, Watched, note};
 use crate::resp::wire::WORD_BYTES;
-use crate::service::{Code, Executed, Fault};
+use crate::service::{Executed, Fault};
 
 /// Most memory of the commands that wait for EXEC, beside the bytes of their words. It bounds their number.
 const MAX_QUEUED_BYTES: usize = 64 << 20;
@@ -28,6 +31,10 @@ const QUEUED_WORD_BYTES: usize = 32;
 
 /// The memory of a watched key beside its bytes, with its entry in the table of removals.
 const WATCHED_BYTES: usize = 160;
+
+/// The most words and bytes of a transaction that joins a batch. A larger one may need more time than a batch has.
+const MAX_JOINED_WORDS: usize = 4_096;
+const MAX_JOINED_BYTES: usize = 512 << 10;
 
 const ABORTED: Failure = Failure::of("EXECABORT Transaction discarded because of previous errors.");
 
@@ -42,6 +49,37 @@ pub(crate) fn session_bytes(session: &Session) -> usize {
     let watched = session.watched.name_bytes + session.watched.versions.len() * WATCHED_BYTES;
     let listening = session.listening.as_ref().map_or(0, |own| own.listener.bytes());
     watched + listening + session.queue.as_ref().map_or(0, |queue| queue.bytes)
+}
+
+/// Takes the commands up to EXEC out of `requests`, if they can join a batch. `find` returns the command of a request,
+/// if that is EXEC or could join a batch by itself.
+pub(super) fn whole<'a>(
+    session: &mut Session,
+    multi: &Call<'_>,
+    requests: &mut (impl Iterator<Item = Request<'a>> + Clone),
+    find: impl Fn(&mut Session, Request<'a>) -> Option<Call<'a>>,
+) -> Option<Vec<Call<'a>>> {
+    let Watched { versions, is_broken, has_changed, .. } = &session.watched;
+    let is_watching = !versions.is_empty() || *is_broken || *has_changed;
+    if is_watching || session.tracking().is_some() || !control::is_authorized(session, multi) {
+        return None;
+    }
+    let (mut ahead, mut calls, mut words, mut bytes) = (requests.clone(), Vec::new(), 0, 0);
+    loop {
+        let call = find(session, ahead.next()?).filter(|call| control::is_authorized(session, call))?;
+        if call.spec.control == Some(Control::Exec) {
+            break;
+        }
+        words += call.request.len();
+        bytes += call.size();
+        if words > MAX_JOINED_WORDS || bytes > MAX_JOINED_BYTES {
+            return None;
+        }
+        calls.push(call);
+    }
+    calls.first()?;
+    *requests = ahead;
+    Some(calls)
 }
 
 /// Adds a command to the transaction.
@@ -97,9 +135,7 @@ pub(super) fn begin(session: &mut Session, output: &mut Output) -> Result<(), Fa
 /// Discards the transaction after an EXEC that failed by itself. Returns the error.
 pub(super) fn abort(session: &mut Session, failure: &Failure) -> Failure {
     session.end_transaction();
-    let reason = failure.text();
-    let reason = reason.strip_prefix("ERR ").unwrap_or(reason);
-    Failure::new(format!("EXECABORT Transaction discarded because of: {reason}"))
+    discarded(failure)
 }
 
 /// DISCARD.
@@ -213,17 +249,5 @@ async fn run(
             queued.finish(session, result, begun, output).await;
             Ok(())
         }
-    }
-}
-
-/// The reply to an EXEC that has failed. For a full store, clients know the reply of an aborted transaction.
-fn rejection(session: &mut Session, failure: Failure) -> Failure {
-    match failure.code {
-        _ if failure == Failure::CONTAINER_FULL => abort(session, &failure),
-        Code::OutOfMemory => {
-            let failure = super::batch::out_of_memory(session, failure);
-            abort(session, &failure)
-        }
-        _ => failure,
     }
 }

@@ -301,7 +301,7 @@ impl<S: Stream> Connection<S> {
             }
             let requests = parser.take(&mut input.buffer, std::mem::take(used));
             session.shared.figures.receive(before - input.buffer.len());
-            input.last_request_bytes = if requests.ends.len() == 1 { requests.bytes.len() } else { 0 };
+            input.last_request_bytes = requests.bytes.len() / requests.ends.len().max(1);
             execute(session, &requests, output, &mut Outlet { sink: Sink::Socket(stream), watch, input })
                 .await?;
             *used = requests.recycled();

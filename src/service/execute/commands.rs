@@ -49,7 +49,7 @@ impl Executor {
                 // Both are boxed, so that no request moves a large future that it does not run.
                 true => boxed(self.read_locally(context, calls, &mut terms, consistency)).await?,
                 false => match boxed(self.write_commands(context, calls, &mut terms)).await {
-                    Err(Error::OutOfDisk) if calls.len() > 1 && !terms.is_atomic => {
+                    Err(Error::OutOfDisk) if calls.len() > 1 && !terms.has_transaction() => {
                         return boxed(self.evaluate_without_leader(calls, job)).await;
                     }
                     result => Some(result?),

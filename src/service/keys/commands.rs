@@ -9,7 +9,7 @@ use super::span::Traced;
 use super::strings::Keys;
 use super::work_time::work_time;
 use crate::boxed::boxed;
-use crate::commands::{Call, Crossing, Protocol, Replies, Requests, Terms, Token, Tokens, renames};
+use crate::commands::{Call, Crossing, Protocol, Replies, Requests, Terms, Token, Tokens, Unit, renames};
 use crate::model::Database;
 use crate::raft::Consistency;
 use crate::service::context::{Context, Requester};
@@ -84,7 +84,8 @@ impl Keys {
     /// `terms.principal`.
     ///
     /// # Errors
-    /// After every error but [`Error::UnknownOutcome`], nothing was changed.
+    /// After every error but [`Error::UnknownOutcome`], nothing was changed. A pipeline with transactions gets
+    /// [`Error::InvalidArgument`] if another shard has one of its keys, or if the leader is of version 0.7.
     pub(crate) async fn execute(
         &self,
         caller: &Requester,
@@ -131,14 +132,20 @@ impl Keys {
                 return Ok(Box::new(replies));
             }
         }
+        if !job.terms.transactions.is_empty() {
+            return Err(Error::InvalidArgument("only a single transaction goes to another shard".into()));
+        }
         boxed(self.router.route(job.context)?.execute(calls, job)).await.map(Box::new)
     }
 
     /// Counts the first `done` commands, or the transaction, if a second shard would reject them by their declared keys.
     fn count_crossings(&self, calls: &[Call<'_>], terms: &Terms, done: usize) {
-        let units = calls.chunks(if terms.is_atomic { calls.len().max(1) } else { 1 }).take(done.max(1));
-        for unit in units.filter(|unit| terms.is_atomic || unit[0].spec.joins_keys()) {
-            if let Some(crossing) = Crossing::of(&self.shards.rules(), unit, terms) {
+        let length = if terms.is_atomic { calls.len() } else { calls.len().min(done.max(1)) };
+        for Unit { range, is_atomic } in terms.units(length) {
+            let unit = &calls[range];
+            if (is_atomic || unit[0].spec.joins_keys())
+                && let Some(crossing) = Crossing::of(&self.shards.rules(), unit, &terms.placing(is_atomic))
+            {
                 self.shards.cross_slot.add(crossing);
             }
         }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use tokio::time::Instant;
 
-use crate::commands::{Call, Target, Terms};
+use crate::commands::{Call, Target, Terms, Unit};
 use crate::model::{HashSlot, Key, Shard, ShardId};
 use crate::raft::Node;
 use crate::service::context::Context;
@@ -46,12 +46,12 @@ impl Router {
             return true;
         }
         let Ok(map) = self.shards.map() else { return false };
-        let is_own = |unit| matches!(map.target(unit, terms), Target::Slot(slot) if self.shards.is_own(map.owner(slot)));
-        if terms.is_atomic {
-            is_own(calls) && !calls.iter().any(|call| call.spec.changes_libraries())
-        } else {
-            terms.watched.is_empty() && calls.chunks(1).all(is_own)
-        }
+        let is_own = |Unit { range, is_atomic }| {
+            let calls = &calls[range];
+            matches!(map.target(calls, &terms.placing(is_atomic)), Target::Slot(slot) if self.shards.is_own(map.owner(slot)))
+                && !calls.iter().any(|call| call.spec.changes_libraries())
+        };
+        (terms.is_atomic || terms.watched.is_empty()) && terms.units(calls.len()).all(is_own)
     }
 }
 

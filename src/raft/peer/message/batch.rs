@@ -5,7 +5,8 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use crate::commands::{
-    Absence, Batch, Counts, Crossing, Protocol, Replies, Requests, ScriptCall, Status, Terms, Turn,
+    Absence, Batch, Counts, Crossing, Protocol, Replies, Requests, ScriptCall, Status, Terms, Transactions,
+    Turn,
 };
 use crate::model::code::Code;
 use crate::model::{
@@ -54,6 +55,9 @@ pub(crate) struct BatchMessage {
     victims: u32,
     #[prost(message, repeated, tag = "32")]
     absences: Vec<AbsenceMessage>,
+    /// The first command and the end of each transaction. Only a leader that [announces it](super::Append) gets any.
+    #[prost(uint32, repeated, tag = "33")]
+    transactions: Vec<u32>,
 }
 
 /// An [`Absence`], or none.
@@ -119,6 +123,7 @@ impl BatchMessage {
         let (mut pop_id, mut receipts) = (Vec::new(), Vec::new());
         terms.pop_id.iter().for_each(|id| id.encode(&mut pop_id));
         terms.receipts.iter().for_each(|all| all.encode(&mut receipts));
+        let bounds = terms.transactions.ranges().iter().flat_map(|range| [range.start, range.end]);
         let message = BatchMessage {
             words: words.into(),
             word_lengths,
@@ -136,6 +141,7 @@ impl BatchMessage {
             reports_reads: terms.reports_reads,
             victims: terms.victims as u32,
             absences: terms.absences.iter().copied().map(AbsenceMessage::encode).collect(),
+            transactions: bounds.map(|at| at as u32).collect(),
         };
         (transaction, message)
     }
@@ -152,10 +158,12 @@ impl BatchMessage {
             Condition::Version(version) => Some((key, version)),
             _ => None,
         });
+        let ranges = self.transactions.as_chunks().0.iter().map(|&[start, end]| start as usize..end as usize);
         let terms = Terms {
             principal: transaction.principal,
             protocol: if self.resp3 { Protocol::Three } else { Protocol::Two },
             is_atomic: transaction.mode.is_unit(),
+            transactions: Transactions::new(ranges.collect(), ends.len())?,
             is_touching: self.is_touching,
             watched: watched.collect::<Option<_>>()?,
             absences: self.absences.into_iter().map(AbsenceMessage::decode).collect(),
@@ -215,6 +223,8 @@ pub(crate) struct RepliesMessage {
     reads: Vec<Bytes>,
     #[prost(message, repeated, tag = "30")]
     script_calls: Vec<ScriptCallMessage>,
+    #[prost(uint32, repeated, tag = "32")]
+    aborted: Vec<u32>,
 }
 
 /// A [`ScriptCall`].
@@ -275,6 +285,7 @@ impl RepliesMessage {
             failure_codes: replies.failures.iter().map(|(_, code)| index(code)).collect(),
             has_published: replies.has_written && sets + deletes + expires + increments + clears == 0,
             status: replies.status as u32,
+            aborted: replies.aborted.iter().map(|first| *first as u32).collect(),
             lengths: replies.iter().map(|reply| reply.len() as u32).collect(),
             wanted_bytes: replies.wanted_bytes as u64,
             saw_change: replies.saw_change,
@@ -305,6 +316,7 @@ impl RepliesMessage {
             ends: running_sums(&self.lengths, bytes.len())?,
             bytes,
             tail: None,
+            aborted: self.aborted.into_iter().map(|first| first as usize).collect(),
             wanted_bytes: usize::try_from(self.wanted_bytes).ok()?,
             saw_change: self.saw_change,
             has_yielded: self.has_yielded,

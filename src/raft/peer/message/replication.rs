@@ -109,6 +109,9 @@ pub(crate) struct Append {
     /// The wall clocks of the voters minus cluster time. Version 0.7 needs the field even if it is 0.
     #[prost(sint64, optional, tag = "8")]
     pub(crate) clock_offset_ms: Option<i64>,
+    /// The leader keeps the transactions within a pipeline atomic. Version 0.7 would run them as single commands.
+    #[prost(bool, tag = "9")]
+    pub(crate) takes_transactions: bool,
 }
 
 /// The answer to an [`Append`]: the last entry that is stored and matches, or the reason of a refusal.

@@ -1,7 +1,7 @@
 //! ACL LOG, and the recording of its entries.
 
 use crate::clock::{Clock, SystemClock};
-use crate::commands::{Call, Failure, Output, Refusal, Request};
+use crate::commands::{Call, Failure, Output, Refusal, Request, Terms};
 use crate::model::limits::MAX_PATTERN_BYTES;
 use crate::resp::control::connection::ok;
 use crate::resp::session::{DEFAULT_USER, Denied, REDACTED, Session};
@@ -60,23 +60,29 @@ pub(crate) fn list(session: &Session, request: &Request<'_>, output: &mut Output
 pub(crate) fn note_denials(
     session: &Session,
     calls: &[Call<'_>],
-    is_atomic: bool,
+    terms: &Terms,
     result: &Result<Executed, Error>,
 ) {
-    let is_denial = |(_, code): &&(usize, Code)| *code == Code::Forbidden;
+    let is_denial = |(_, code): (usize, Code)| code == Code::Forbidden;
     match result {
-        Ok(Executed::Evaluated(replies)) if replies.len() == calls.len() || !is_atomic => {
-            for (at, _) in replies.failures.iter().filter(is_denial) {
-                if let Some(call) = calls.get(replies.ends.partition_point(|end| *end as usize <= *at)) {
-                    note(session, call, is_atomic);
+        Ok(Executed::Evaluated(replies)) if replies.failures.iter().copied().any(is_denial) => {
+            let is_denied =
+                |n: &usize| *n < replies.len() && replies.failures_in(replies.range(*n)).any(is_denial);
+            for unit in terms.units(calls.len()) {
+                for n in unit.range.clone().filter(is_denied) {
+                    match replies.abortion(&unit) {
+                        Some(_) => {
+                            note_first(session, calls.get(unit.range.clone()).unwrap_or_default(), true)
+                        }
+                        None => calls.get(n).into_iter().for_each(|call| note(session, call, unit.is_atomic)),
+                    }
                 }
             }
         }
-        Ok(Executed::Evaluated(replies)) if replies.failures.iter().any(|failure| is_denial(&failure)) => {
-            note_first(session, calls, is_atomic);
-        }
         // A pipeline that is denied as a whole runs again in parts.
-        Err(Error::Forbidden) if is_atomic || calls.len() == 1 => note_first(session, calls, is_atomic),
+        Err(Error::Forbidden) if terms.is_atomic || calls.len() == 1 => {
+            note_first(session, calls, terms.is_atomic)
+        }
         _ => {}
     }
 }
