@@ -134,6 +134,7 @@ fn evaluate_calls(
     }
     let mut output = Output::bounded(terms.protocol, terms.reply_bytes);
     output.reserve(calls.len() * SHORT_REPLY_BYTES);
+    output.is_brief = view.brief_bytes.is_some();
     let ends = Vec::with_capacity(calls.len());
     let mut evaluation = Evaluation {
         view,

@@ -63,6 +63,8 @@ pub(crate) struct Output {
     pub(crate) repeats_commands: bool,
     /// Whether a reply may have a tail.
     pub(crate) may_stream: bool,
+    /// Whether elements that far exceed the maximum only make the output overfull. Counting them would take long.
+    pub(crate) is_brief: bool,
     /// Nothing may be written until it is sent.
     pub(crate) tail: Option<Tail>,
 }
@@ -91,6 +93,10 @@ impl Output {
     pub(crate) fn elements(&mut self, mut slice: Slice, write: WriteElement) {
         if self.may_stream && slice.estimated_bytes() > STREAMED_BYTES {
             self.tail = Some(Tail { slice, write });
+            return;
+        }
+        if self.is_brief && self.max_bytes.is_some_and(|max| slice.estimated_bytes() > 4 * max as u64) {
+            self.dropped_bytes += self.max_bytes.unwrap_or(0) + 1;
             return;
         }
         slice.take(|pair| {

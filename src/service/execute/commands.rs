@@ -12,13 +12,12 @@
 use std::pin::pin;
 
 use super::executor::Executor;
-use super::job::{Job, keys, pace};
+use super::job::{Job, keys};
 use super::plan::READ_REPLY_BYTES;
 use super::read_limit;
 use crate::boxed::boxed;
-use crate::commands::{Batch, Call, Flags, Replies, Status, Terms, evaluate};
-use crate::model::limits::MAX_VALUE_BYTES;
-use crate::raft::{Consistency, run_long};
+use crate::commands::{Batch, Call, Flags, Replies, Status, Terms};
+use crate::raft::Consistency;
 use crate::service::context::Context;
 use crate::service::error::Error;
 
@@ -107,8 +106,7 @@ impl Executor {
             self.node.check_absences(terms);
             terms.reply_bytes = granted.max(READ_REPLY_BYTES);
             view.spare_bytes = self.node.memory().spare_bytes();
-            let mut read = || evaluate(&mut view, None, calls, terms, &|view| pace(view, context.deadline));
-            let replies = if granted as u64 > MAX_VALUE_BYTES { run_long(read) } else { read() };
+            let replies = self.long_reads.evaluate(&mut view, calls, terms, context.deadline).await?;
             terms.reply_bytes = granted;
             if !view.take_missing().is_empty() {
                 return Ok(None);

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use super::long_reads::LongReads;
 use crate::boxed::boxed;
 use crate::model::{Answer, Command, Denial, Outcome, Principal, Query, Transaction};
 use crate::raft::{Consistency, Node, Read, Reply};
@@ -20,6 +21,7 @@ pub(crate) struct Executor {
     pub(in crate::service) failover: Arc<Failover>,
     pub(in crate::service) shards: Arc<Shards>,
     pub(in crate::service) counters: Arc<Counters>,
+    pub(in crate::service) long_reads: LongReads,
 }
 
 impl Executor {

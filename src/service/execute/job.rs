@@ -1,10 +1,8 @@
 //! [`Job`]: the circumstances of some commands, and the steps before and after their evaluation.
 
-use tokio::time::Instant;
-
-use crate::commands::{self, Call, Lookup, Pace, Replies, Request, Terms};
+use crate::commands::{self, Call, Lookup, Replies, Request, Terms};
 use crate::model::Key;
-use crate::raft::{Consistency, View};
+use crate::raft::Consistency;
 use crate::service::context::Context;
 use crate::service::error::Error;
 
@@ -23,16 +21,6 @@ pub(crate) struct Job<'a> {
 /// The keys that the commands declare, and the watched ones.
 pub(super) fn keys(calls: &[Call<'_>], terms: &Terms) -> impl Iterator<Item = Key> {
     calls.iter().flat_map(Call::keys).chain(terms.watched.iter().map(|(key, _)| key.clone()))
-}
-
-/// A pipeline on this node pauses after much work, so that other connections get their turn.
-pub(super) fn pace(view: &View<'_>, deadline: Instant) -> Pace {
-    const TURN_BYTES: u64 = 64 << 20;
-    match Instant::now() < deadline {
-        true if view.spent_bytes() < TURN_BYTES => Pace::Go,
-        true => Pace::Yield,
-        false => Pace::Stop,
-    }
 }
 
 /// The call of a request, if it needs no connection.

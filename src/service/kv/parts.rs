@@ -11,7 +11,7 @@ use crate::service::backup::Backups;
 use crate::service::blocking::{BlockedClients, Patrol};
 use crate::service::cluster::{ClusterSettings, EvictionAdmin, Members, Probes, Resharding};
 use crate::service::config::Config;
-use crate::service::execute::Executor;
+use crate::service::execute::{Executor, LongReads};
 use crate::service::failover::Failover;
 use crate::service::keys::Keys;
 use crate::service::moves::Moves;
@@ -120,6 +120,7 @@ fn keys(node: &Node, config: Config, past: Option<Arc<StatsHistory>>) -> Keys {
         failover: failover.clone(),
         shards: shards.clone(),
         counters: counters.clone(),
+        long_reads: LongReads::new(),
     });
     let router = Arc::new(Router {
         node: node.clone(),

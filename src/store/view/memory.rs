@@ -35,6 +35,9 @@ impl View<'_> {
     /// As [`View::allocate`], for a command whose work has another bound.
     pub(crate) fn reserve(&mut self, bytes: usize) -> Result<(), Fault> {
         self.allocated_bytes += bytes;
+        if self.brief_bytes.is_some_and(|brief| self.allocated_bytes as u64 > brief) {
+            return Err(self.fail(Fault::Deferred));
+        }
         self.check_growth(0).map_err(|fault| self.fail(fault))
     }
 

@@ -165,6 +165,8 @@ pub(crate) struct View<'a> {
     pub(crate) log_room: Option<LogRoom>,
     /// The maximum [work](View::spend) of a unit.
     pub(crate) max_work_bytes: u64,
+    /// Set while a read runs on the thread of other clients. A unit with more work, or more memory, is deferred.
+    pub(crate) brief_bytes: Option<u64>,
     /// The memory that the running command has taken.
     pub(super) allocated_bytes: usize,
     /// The memory of padded and copied strings.
@@ -260,6 +262,7 @@ impl<'a> View<'a> {
             peer_spare_bytes: u64::MAX,
             log_room: None,
             max_work_bytes: MAX_READ_BYTES,
+            brief_bytes: None,
             allocated_bytes: 0,
             string_bytes: 0,
             copied_bytes: 0,
@@ -334,10 +337,11 @@ impl<'a> View<'a> {
     /// Counts work, in bytes read or computed. Call it before work that the request's size does not bound.
     pub(crate) fn spend(&mut self, bytes: u64) -> Result<(), Fault> {
         self.spent_bytes = self.spent_bytes.saturating_add(bytes);
-        if self.spent_bytes - self.mark.spent_bytes > self.max_work_bytes {
-            return Err(self.fail(Fault::TooMuchWork(self.max_work_bytes)));
+        match self.spent_bytes - self.mark.spent_bytes {
+            work if work > self.max_work_bytes => Err(self.fail(Fault::TooMuchWork(self.max_work_bytes))),
+            work if self.brief_bytes.is_some_and(|brief| work > brief) => Err(self.fail(Fault::Deferred)),
+            _ => Ok(()),
         }
-        Ok(())
     }
 
     /// The work of all units so far.
