@@ -1,44 +1,45 @@
 //! Saves messages to a follower: commits travel with the next entries, and entries that nobody waits for travel together.
 //!
-//! openraft sends each commit to a follower at once, in a message without entries. Under load that is every
-//! second message, and each needs an answer. Here such a message waits a moment for the entries that usually
-//! follow. They carry the commit too, so the waiting message is dropped. It goes alone if no entries come, or
-//! if a reader on the follower waits for the commit. While entries follow each other closely, readers wait for
-//! the next ones too: under load there is always a reader.
+//! openraft sends each commit to a follower at once, in a message without entries. That is every second message, and
+//! each needs an answer. Here such a message waits for the next entries. They carry the commit too, so the waiting message
+//! is dropped. It goes alone and at once if a reader, a subscriber or a watcher on the follower waits for it, unless entries
+//! follow each other closely: under load somebody always waits.
 //!
 //! A follower that answers after a quorum has answered is a spare: no write waits for it. It gets its entries in larger
 //! batches, which cost it fewer syncs, unless a reader waits there. It is no spare once a quorum needs its answer,
-//! or while it has a read lease, watchers, subscribers or blocked clients.
+//! or while it has a read lease, watchers, subscribers or readers of streams.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::{Stream, StreamExt, stream};
+use futures_util::{FutureExt, Stream, StreamExt, stream};
 use openraft::raft::AppendEntriesRequest;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep_until};
 
 use crate::raft::types::TypeConfig;
 
-/// How long a commit waits for entries. The runtime's timers may double it.
+/// How long a commit that somebody waits for waits for entries. The runtime's timers may double it.
 const MAX_COMMIT_DELAY: Duration = Duration::from_millis(1);
 
-/// The least time between two batches of entries for a spare.
+/// The least time between two batches of entries for a spare, and the delay of a commit that nobody waits for.
 const SPARE_INTERVAL: Duration = Duration::from_millis(10);
 
 type Append = AppendEntriesRequest<TypeConfig>;
 
 /// The same appends without those whose commit travels with the next one. `wanted` is notified when a reader
-/// waits for a commit.
+/// waits for a commit. `is_awaited` tells whether other clients wait for each one.
 pub(super) fn with_entries(
     appends: impl Stream<Item = Append> + Send + Unpin + 'static,
     wanted: Arc<Notify>,
     is_spare: watch::Receiver<bool>,
+    is_awaited: impl Fn() -> bool + Send + 'static,
 ) -> impl Stream<Item = Append> + Send + 'static {
     let waiting = CommitDelay {
         appends: appends.fuse(),
         wanted,
         is_spare,
+        is_awaited,
         has_begun: false,
         entries: None,
         is_behind: false,
@@ -46,10 +47,11 @@ pub(super) fn with_entries(
     stream::unfold(waiting, |mut waiting| async move { Some((waiting.next().await?, waiting)) })
 }
 
-struct CommitDelay<S> {
+struct CommitDelay<S, F> {
     appends: stream::Fuse<S>,
     wanted: Arc<Notify>,
     is_spare: watch::Receiver<bool>,
+    is_awaited: F,
     /// Whether the last entries ended before the commit.
     is_behind: bool,
     /// The first append of a stream asks how far the follower is, so it does not wait.
@@ -58,7 +60,7 @@ struct CommitDelay<S> {
     entries: Option<(Instant, Duration)>,
 }
 
-impl<S: Stream<Item = Append> + Unpin> CommitDelay<S> {
+impl<S: Stream<Item = Append> + Unpin, F: Fn() -> bool> CommitDelay<S, F> {
     async fn next(&mut self) -> Option<Append> {
         let is_wanted = self.rest().await;
         let append = self.appends.next().await?;
@@ -68,16 +70,27 @@ impl<S: Stream<Item = Append> + Unpin> CommitDelay<S> {
         }
         let mut commit = append;
         let now = Instant::now();
-        let until = now + MAX_COMMIT_DELAY;
         let is_soon =
             |(last, gap): (Instant, Duration)| gap < MAX_COMMIT_DELAY && now < last + MAX_COMMIT_DELAY;
-        let may_be_wanted = !self.entries.is_some_and(is_soon);
+        let (is_busy, mut is_wanted) = (self.entries.is_some_and(is_soon), (self.is_awaited)());
         loop {
+            let delay = match is_wanted {
+                true if is_busy => MAX_COMMIT_DELAY,
+                true => {
+                    return Some(
+                        self.appends.next().now_or_never().flatten().map_or(commit, |next| self.sent(next)),
+                    );
+                }
+                false => SPARE_INTERVAL,
+            };
             let next = tokio::select! {
                 biased;
                 next = self.appends.next() => next,
-                () = self.wanted.notified(), if may_be_wanted => None,
-                () = sleep_until(until) => None,
+                () = self.wanted.notified(), if !is_wanted => {
+                    is_wanted = true;
+                    continue;
+                }
+                () = sleep_until(now + delay) => None,
             };
             match next {
                 Some(append) if append.entries.is_empty() => commit = append,
@@ -114,7 +127,8 @@ impl<S: Stream<Item = Append> + Unpin> CommitDelay<S> {
 
 #[cfg(test)]
 mod tests {
-    use futures_util::FutureExt;
+    use std::sync::atomic::{AtomicBool, Ordering};
+
     use openraft::EntryPayload;
     use tokio::sync::mpsc;
 
@@ -137,6 +151,7 @@ mod tests {
         appends: mpsc::UnboundedSender<Append>,
         wanted: Arc<Notify>,
         is_spare: watch::Sender<bool>,
+        is_awaited: Arc<AtomicBool>,
         sent: stream::BoxStream<'static, Append>,
     }
 
@@ -146,12 +161,12 @@ mod tests {
             let (wanted, taken) =
                 (Arc::new(Notify::new()), stream::poll_fn(move |cx| receiver.poll_recv(cx)));
             let is_spare = watch::Sender::new(false);
-            Sent {
-                appends,
-                sent: with_entries(taken, Arc::clone(&wanted), is_spare.subscribe()).boxed(),
-                wanted,
-                is_spare,
-            }
+            let is_awaited = Arc::<AtomicBool>::default();
+            let flag = Arc::clone(&is_awaited);
+            let sent = with_entries(taken, Arc::clone(&wanted), is_spare.subscribe(), move || {
+                flag.load(Ordering::Relaxed)
+            });
+            Sent { appends, sent: sent.boxed(), is_awaited, wanted, is_spare }
         }
 
         fn take(&mut self, entry: Option<u64>, commit: u64) {
@@ -201,10 +216,12 @@ mod tests {
         assert_eq!(sent.now(), None);
         sent.take(Some(3), 2);
         assert_eq!(sent.now(), Some((Some(3), Some(2))));
+        sent.wanted.notify_one();
         sent.take(None, 3);
         let begun = Instant::now();
         assert_eq!(sent.sent.next().await.map(told), Some((None, Some(3))));
-        assert!(begun.elapsed() >= MAX_COMMIT_DELAY);
+        assert!((MAX_COMMIT_DELAY..=2 * MAX_COMMIT_DELAY).contains(&begun.elapsed()));
+        sent.wanted.notify_one();
         sent.take(None, 4);
         assert_eq!(sent.now(), Some((None, Some(4))), "no entries came for a while");
     }
@@ -236,10 +253,10 @@ mod tests {
         let begun = Instant::now();
         sent.take(None, 1);
         assert_eq!(sent.now(), None);
-        tokio::time::advance(MAX_COMMIT_DELAY / 2).await;
+        tokio::time::advance(SPARE_INTERVAL / 2).await;
         sent.take(None, 2);
         assert_eq!(sent.sent.next().await.map(told), Some((None, Some(2))));
-        assert!(begun.elapsed() < MAX_COMMIT_DELAY * 2 + Duration::from_micros(1), "{:?}", begun.elapsed());
+        assert!(begun.elapsed() <= SPARE_INTERVAL + MAX_COMMIT_DELAY, "{:?}", begun.elapsed());
     }
 
     #[tokio::test(start_paused = true)]
@@ -250,15 +267,19 @@ mod tests {
         sent.take(None, 1);
         let begun = Instant::now();
         assert_eq!(sent.sent.next().await.map(told), Some((None, Some(1))));
-        assert!(begun.elapsed() >= MAX_COMMIT_DELAY);
+        assert!(begun.elapsed() >= SPARE_INTERVAL);
         sent.take(None, 2);
         sent.wanted.notify_one();
         let begun = Instant::now();
         assert_eq!(sent.sent.next().await.map(told), Some((None, Some(2))));
         assert_eq!(begun.elapsed(), Duration::ZERO);
+        sent.is_awaited.store(true, Ordering::Relaxed);
         sent.take(None, 3);
+        assert_eq!(sent.now(), Some((None, Some(3))), "a subscriber waits for it");
+        sent.is_awaited.store(false, Ordering::Relaxed);
+        sent.take(None, 4);
         drop(sent.appends);
-        assert_eq!(sent.sent.next().await.map(told), Some((None, Some(3))), "the last one is not lost");
+        assert_eq!(sent.sent.next().await.map(told), Some((None, Some(4))), "the last one is not lost");
         assert!(sent.sent.next().await.is_none());
     }
 }

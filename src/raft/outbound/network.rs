@@ -157,7 +157,8 @@ impl PeerNetwork {
         let hard_state = Arc::clone(&self.hard_state);
         let spans = ReplicationSpans::new(&self.traces, self.id);
         let answered_spans = Arc::clone(&spans);
-        let appends = commits::with_entries(input, Arc::clone(handle.link().commit_wanted()), spare.watch());
+        let (wanted, member) = (Arc::clone(handle.link().commit_wanted()), spare.clone());
+        let appends = commits::with_entries(input, wanted, spare.watch(), move || member.is_awaited());
         let appends = appends.then(move |request| {
             detector.term.store(request.vote.leader_id.term, Ordering::Relaxed);
             sending.sent(request.prev_log_id.map_or(0, |id| id.index));
