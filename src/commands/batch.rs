@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
-use super::leader::{ScriptCall, Turn};
+use super::leader::{Parking, ScriptCall, Turn};
 use super::protocol::{Failure, Output, Protocol, Request, Requests, Tail, Token, Tokens};
 use super::spec::{Flags, Spec};
 use super::table::Lookup;
@@ -63,8 +63,10 @@ pub(crate) struct Terms {
     pub(crate) origin: u64,
     /// If not 0, the commands concern all keys of a shard, whose hash slots must have this digest.
     pub(crate) digest: u64,
-    /// Set for the attempt of a blocked client that competes with others for elements.
+    /// Set for the attempt of a blocked client that competes with others for elements. It replaces the place that the leader has
+    /// for this turn. Without a command, it only withdraws that.
     pub(crate) turn: Option<Turn>,
+    pub(crate) parking: Parking,
     /// Set if the store is to hold the elements that the only command pops.
     pub(crate) pop_id: Option<PopId>,
     /// The fate of earlier pops. A batch with receipts has no commands.
@@ -118,6 +120,10 @@ pub(crate) struct Replies {
     pub(crate) saw_change: bool,
     /// Whether the attempt of a blocked client has left the elements to older waiters. Its reply is null.
     pub(crate) has_yielded: bool,
+    /// Whether the leader has kept that attempt. Its reply is null, and no quorum has confirmed that.
+    pub(crate) is_parked: bool,
+    /// Whether the leader still had a place for its turn. It has then popped nothing for an earlier attempt.
+    pub(crate) had_place: bool,
     /// Set if the shard does not serve the next command: with the hash slot that it needs, if that is a single one.
     pub(crate) misrouted: Option<Option<HashSlot>>,
     /// The units that have used undeclared keys of other hash slots.
@@ -214,6 +220,7 @@ impl Terms {
         self.origin == 0
             && self.digest == 0
             && self.receipts.is_none()
+            && self.turn.is_none()
             && self.transactions.is_empty()
             && self.victims == Victims::Any
             && (self.is_atomic || self.watched.is_empty())
@@ -369,6 +376,14 @@ impl Replies {
             code => code,
         });
         Some(Failure::with_code(code, failure.text().to_owned()))
+    }
+
+    /// A null, for an attempt that has not run.
+    pub(crate) fn null() -> Replies {
+        let mut output = Output::default();
+        output.null_array();
+        let ends = vec![output.end() as u32];
+        Replies::new(output, ends)
     }
 
     /// Whether the first reply is a null.

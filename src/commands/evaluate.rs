@@ -9,7 +9,7 @@ use tokio::time::Duration;
 
 use super::batch::{Call, Counts, Crossing, Replies, Status, Terms};
 use super::dispatch::dispatch;
-use super::leader::{Leader, Turn};
+use super::leader::Leader;
 use super::protocol::{Failure, Output};
 use super::script;
 use super::spec::Spread;
@@ -71,55 +71,12 @@ struct Evaluation<'a, 'v> {
     ends: Vec<u32>,
     counts: Counts,
     crossings: Vec<Crossing>,
+    /// The number of mutations that the view had before.
+    first_mutation: usize,
 }
 
 /// Runs `calls` with the rights that the view has. `pace` is asked between two commands. Only a round has a `leader`.
 pub(crate) fn evaluate(
-    view: &mut View<'_>,
-    leader: Option<&Leader<'_>>,
-    calls: &[Call<'_>],
-    terms: &Terms,
-    pace: &dyn Fn(&View<'_>) -> Pace,
-) -> Replies {
-    let run = |view: &mut View<'_>| evaluate_calls(view, leader, calls, terms, pace);
-    match (leader, &terms.turn, calls) {
-        (Some(leader), Some(turn), [call]) => in_turn(view, leader, turn, call, run),
-        _ => run(view),
-    }
-}
-
-/// Runs the attempt of a blocked client, unless older waiters need the elements.
-fn in_turn(
-    view: &mut View<'_>,
-    Leader { turns, .. }: &Leader<'_>,
-    turn: &Turn,
-    call: &Call<'_>,
-    run: impl FnOnce(&mut View<'_>) -> Replies,
-) -> Replies {
-    let demands = call.spec.wait(&call.request).map(|wait| wait.demands).unwrap_or_default();
-    // The command itself reports a fault.
-    let mut supplies =
-        demands.iter().map_while(|demand| Some((demand, view.supply(&demand.0, &demand.1).ok()?)));
-    let filled = supplies.find(|(_, supply)| *supply > 0);
-    view.begin();
-    let replies = match filled {
-        Some((demand, supply)) if turns.must_yield(turn, demand, supply, view.now()) => {
-            let mut output = Output::default();
-            output.null_array();
-            let ends = vec![output.end() as u32];
-            Replies { has_yielded: true, ..Replies::new(output, ends) }
-        }
-        _ => run(view),
-    };
-    if replies.is_null() {
-        turns.enter(turn, &demands, view.now());
-    } else if replies.status == Status::Done {
-        turns.leave(turn, &demands, filled.map(|(demand, _)| demand));
-    }
-    replies
-}
-
-fn evaluate_calls(
     view: &mut View<'_>,
     leader: Option<&Leader<'_>>,
     calls: &[Call<'_>],
@@ -145,6 +102,7 @@ fn evaluate_calls(
         ends,
         counts: Counts::default(),
         crossings: Vec::new(),
+        first_mutation: mutations,
     };
     let mut replies = Replies::default();
     let ended = if terms.is_atomic {
@@ -225,6 +183,9 @@ impl Evaluation<'_, '_> {
 
     /// Runs commands that take effect together or not at all.
     fn unit(&mut self, calls: &[Call<'_>], is_atomic: bool) -> Result<(), Setback> {
+        if self.overtakes_waiters(calls) {
+            return Err(Setback::Deferred);
+        }
         self.output.repeats_commands = !is_atomic;
         self.output.may_stream = self.terms.takes_tail && !is_atomic && self.leader.is_none();
         let (start, replies, counts) = (self.output.end(), self.ends.len(), self.counts);
@@ -270,6 +231,13 @@ impl Evaluation<'_, '_> {
             self.counts = counts;
         }
         ended
+    }
+
+    /// Redis serves a blocked client right after the push. Here that happens between two batches, so a pop has to wait.
+    fn overtakes_waiters(&self, calls: &[Call<'_>]) -> bool {
+        let Some(Leader { precedence, .. }) = self.leader else { return false };
+        let mut popped = calls.iter().filter(|call| call.spec.pops()).flat_map(Call::keys);
+        popped.any(|key| precedence(&key, &self.view.mutations()[self.first_mutation..]))
     }
 
     fn target(&self, calls: &[Call<'_>], is_atomic: bool) -> Target {
@@ -347,7 +315,7 @@ mod tests {
     use tokio::time::Instant;
 
     use super::*;
-    use crate::commands::leader::{Census, ScriptConfig, Turns, Watchdog};
+    use crate::commands::leader::{Census, ScriptConfig, Watchdog};
     use crate::commands::protocol::Requests;
     use crate::commands::table::find;
     use crate::model::{Command, Key, Level, Timestamp, Transaction};
@@ -366,7 +334,7 @@ mod tests {
             copies: &|| 0,
             census: &Census::default(),
             tap: &Default::default(),
-            turns: &Turns::default(),
+            precedence: &|_, _| false,
             watchdog: &Watchdog::default(),
             scripts: ScriptConfig { max_time: Duration::from_secs(60), ..ScriptConfig::default() }
                 .with_millis(None),

@@ -64,8 +64,8 @@ pub(crate) use data::{Conflict, Offer, Verdict, VictimRequest, cardinality, hype
 pub(crate) use describe::{check_search, describer};
 pub(crate) use evaluate::{Pace, evaluate};
 pub(crate) use leader::{
-    Census, InfoSource, Leader, REPORT_INTERVAL, Report, ScriptCall, ScriptCalls, ScriptConfig, ScriptLimits,
-    ScriptStops, Tap, Turn, Turns, Watchdog,
+    Census, InfoSource, Leader, Parking, Precedence, REPORT_INTERVAL, Report, ScriptCall, ScriptCalls,
+    ScriptConfig, ScriptLimits, ScriptStops, Tap, Turn, Watchdog,
 };
 pub(crate) use lua::Stop;
 pub use page::command_table;

@@ -123,7 +123,7 @@ impl Offline {
             copies: &|| 0,
             census: &Default::default(),
             tap: &Default::default(),
-            turns: &Default::default(),
+            precedence: &|_, _| false,
             watchdog: &Default::default(),
             scripts: scripts.with_millis(None),
             info: None,

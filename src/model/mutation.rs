@@ -166,6 +166,17 @@ impl Mutation {
         keys.into_iter().flatten()
     }
 
+    /// The key to which it may add elements.
+    pub(crate) fn filled_key(&self) -> Option<&Key> {
+        match self {
+            Mutation::Edit { key, edit, .. } if !edit.is_removal() => Some(key),
+            Mutation::Store { key, .. } | Mutation::Copy { to: key, .. } | Mutation::Move { to: key, .. } => {
+                Some(key)
+            }
+            _ => None,
+        }
+    }
+
     /// Whether it may delete a key or clear a database.
     pub(crate) fn may_remove(&self) -> bool {
         match self {

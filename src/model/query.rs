@@ -149,7 +149,7 @@ impl From<Listing> for Page {
 }
 
 /// The elements of a key that a blocked client waits for.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Demand {
     /// Any element of a collection of this type.
     Elements(Kind),

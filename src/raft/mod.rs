@@ -47,7 +47,7 @@ mod status;
 mod time;
 mod types;
 
-pub(crate) use apply::{Base, Compacted, FeedReader, Gone, Settlement, TrackedKey, Waiter};
+pub(crate) use apply::{Base, Compacted, FeedReader, Gone, Settlement, Sleeper, TrackedKey, Wakeups};
 pub(crate) use cluster::{Cluster, Latencies, Latency, MemberStatus};
 pub(crate) use config::TlsFiles;
 pub use config::{Config, PeerConfig, SnapshotConfig};
@@ -58,6 +58,7 @@ pub(crate) use datadir::{
 pub use datadir::{Restored, recover, replay_log, restore};
 pub use error::{AdminError, ClusterError, Failure, ReadError, WriteError};
 pub use node::{Backup, Consistency, Node, Read};
+pub(crate) use node::{Parked, Unparked};
 pub use options::{Lifetimes, Motive, Options, Pause, Restore, YieldPolicy};
 pub(crate) use options::{UndoWindow, run_long};
 pub use peer::challenge;

@@ -6,6 +6,7 @@
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use super::caller::{Caller, Origin};
@@ -13,12 +14,15 @@ use super::error::Error;
 use super::memory::{Part, Share};
 use crate::commands::Spec;
 use crate::model::{CredentialId, Principal, Tag};
-use crate::raft::{Liveness, WriteOptions};
+use crate::raft::{Liveness, Parked, WriteOptions};
 
 /// A request that is to be sent again checks its client once it is this old.
 const CLIENT_CHECK_AFTER: Duration = Duration::from_millis(50);
 
 static NODE: LazyLock<Requester> = LazyLock::new(|| Principal::Node.into());
+
+/// Takes the wait of a parked attempt back to its connection.
+pub(crate) type Seat = Arc<Mutex<Option<Parked>>>;
 
 /// Who asks, and within which limits. The default is an anonymous caller without a connection.
 #[derive(Clone, Default)]
@@ -31,6 +35,8 @@ pub(crate) struct Requester {
     /// The time until which a Redis command waits for a failover.
     pub(crate) failover_deadline: Option<Instant>,
     pub(crate) liveness: Option<Arc<Liveness>>,
+    /// Set during an attempt of a blocked client that the leader of this shard may park.
+    pub(crate) seat: Option<Seat>,
     /// The client's share of the memory budget. Without one, nothing is charged.
     pub(crate) share: Option<Arc<Share>>,
     /// The tag of another shard's write. That write gets one attempt here, because its sender settles it.

@@ -55,7 +55,7 @@ pub(crate) use analysis::{
     TTL_RANGES, Usage, protect, protect_command,
 };
 pub(crate) use backup::{Backup, BackupSchedule, BackupStatus, Standing};
-pub(crate) use blocking::{OpenPop, Waiter};
+pub(crate) use blocking::{OpenPop, Waiter, Woken};
 pub(crate) use caller::{Caller, Forwarded, Origin, SessionChange};
 pub(crate) use client_options::{ClientOptions, OutputLimit, OutputLimits};
 pub(crate) use cluster::{ClusterView, EvictionView, FollowedFile, MemberState, NoReply, Quorum};

@@ -7,6 +7,7 @@ use std::process::Command;
 use kvorum::model::Level;
 use serde_json::json;
 
+use super::engine::blocking::{blocked, shares};
 use super::followed::{Followers, setting};
 use super::load::{Load, nothing_is_lost};
 use super::shards::rig::{self, HIGH, LOW};
@@ -78,6 +79,31 @@ fn a_cluster_of_the_last_release_upgrades_and_rolls_back() {
     for level in RELEASED_LEVELS {
         let places = hashing_places();
         roll_under_load(&places, &released(), start_released(&places, &released(), level));
+    }
+}
+
+/// Goal: whichever version leads, the transactions of a pipeline stay atomic, and the workers of all nodes get their jobs.
+#[test]
+#[ignore = "needs the last release in KVORUM_RELEASED_BIN: `.ci/run full` runs it"]
+fn both_versions_share_pipelines_and_queues() {
+    let (release, level) = (released(), Level::FLOOR.to_string());
+    let places = Cluster::of(3, 3).with("resp.listen", "127.0.0.1:0").with("cluster.max_level", &level);
+    let mut nodes = start_three(&places, [(&release, &[]), (PROGRAM, &[]), (PROGRAM, &[])]);
+    nodes.iter().for_each(await_ready);
+    Link::to_node(&mut nodes[0]).check(&[("CONFIG SET maxmemory-policy noeviction maxmemory 4mb", "OK")]);
+    for (leader, redelivers) in [(0, "no"), (1, "no"), (0, "yes"), (1, "yes")] {
+        settled(&nodes[leader], 3, 3);
+        Link::to_node(&mut nodes[0]).check(&[(&format!("CONFIG SET redeliver-pops {redelivers}"), "OK")]);
+        let mut waiters = Vec::from_iter(nodes.iter_mut().map(|node| blocked(node, "BLPOP old 0")));
+        transfer(&nodes, leader);
+        for node in &mut nodes {
+            let pipeline = "SET n 0;MULTI;INCR n;SETRANGE big 6000000 x;EXEC;MULTI;INCR n;EXEC;RPUSH old job";
+            let replies = Link::to_node(node).calls(&Vec::from_iter(pipeline.split(';')));
+            assert!(replies[4].starts_with("-EXECABORT") && replies[7] == "[1]", "{replies:?}");
+        }
+        waiters.iter_mut().for_each(|waiter| assert_eq!(waiter.text(), "[old job]"));
+        let counts = shares(&mut nodes, &[0, 0, 1, 2, 2], ("BRPOP q 0", "LPUSH q job"), 50);
+        assert_eq!(counts.iter().sum::<usize>(), 50, "{counts:?}");
     }
 }
 

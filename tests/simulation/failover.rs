@@ -1,18 +1,15 @@
 //! A failover is a pause: while a client's node is up and regains a quorum in time, each write runs once and gets its reply.
 
-use std::sync::Arc;
-
 use kvorum::model::{Command, Key, Outcome, Transaction};
 use kvorum::raft::{AdminError, Node, WriteError};
 use tokio::task::JoinHandle;
 use tokio::time::{Duration, Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
-use crate::host::{Crash, Host, World};
-use crate::net::{FILTERED, Net, WHOLE, Way};
-use crate::random::Random;
-use crate::redis::{Connection, Reply};
-use crate::run::{eventually, in_simulated_time};
+use crate::host::Crash;
+use crate::net::FILTERED;
+use crate::redis::Reply;
+use crate::trio::{FAULTS, MOMENT, Trio, inflict, with_trio};
 
 const SEEDS: u64 = 4;
 
@@ -21,69 +18,7 @@ const FAULTS_A_SEED: usize = FAULTS.len();
 /// A plain write and two writes of a round. Each replies with the number of its runs.
 const COUNTERS: [&str; 3] = ["INCR {}", "RPUSH {} job", "HINCRBY {} field 1"];
 
-const CUT: Way = Way { cut: true, ..WHOLE };
-
-/// Long enough for a message to cross the network and to be committed, and shorter than any timeout.
-const MOMENT: Duration = Duration::from_millis(40);
-
-struct Trio {
-    hosts: Vec<Arc<Host>>,
-    net: Net,
-}
-
 impl Trio {
-    fn start(world: &World, random: &mut Random) -> Trio {
-        let hosts =
-            (0..3).map(|number| Host::new(number, &[0, 1, 2], false, world, random.fork(number as u64)));
-        let trio = Trio { hosts: hosts.collect(), net: world.net.clone() };
-        trio.hosts.iter().for_each(Host::start);
-        trio
-    }
-
-    /// The leader and its followers, once each of them has forwarded both kinds of writes.
-    async fn roles(&self) -> [usize; 3] {
-        eventually("all serve", async || self.hosts.iter().all(|host| host.is_ready())).await;
-        // A node that has restarted does not vote at once.
-        sleep(Duration::from_secs(1)).await;
-        for at in 0..3 {
-            for command in ["INCR warm", "HINCRBY warm-hash field 1"] {
-                assert!(matches!(self.call(at, command).await, Reply::Number(_)));
-            }
-        }
-        let leader = (0..3).find(|at| self.node(*at).status().role == "leader").expect("a leader");
-        [leader, (leader + 1) % 3, (leader + 2) % 3]
-    }
-
-    fn node(&self, at: usize) -> Node {
-        self.hosts[at].node().expect("it serves").0
-    }
-
-    fn connect(&self, at: usize) -> Connection {
-        Connection::open(&self.hosts[at]).expect("it serves")
-    }
-
-    async fn call(&self, at: usize, command: &str) -> Reply {
-        self.connect(at).call(command).await
-    }
-
-    /// Sends a command, and lets it get as far as it can.
-    async fn begin(&self, at: usize, command: &'static str) -> JoinHandle<Reply> {
-        let mut connection = self.connect(at);
-        let reply = tokio::spawn(async move { connection.call(command).await });
-        sleep(MOMENT).await;
-        reply
-    }
-
-    fn cut(&self, ways: &[(usize, usize)]) {
-        ways.iter().for_each(|(from, to)| self.net.set(*from, *to, CUT));
-    }
-
-    /// Breaks all connections, so that the bytes in them are lost.
-    fn break_links(&self) {
-        self.net.break_some(100);
-        self.net.heal();
-    }
-
     /// Counts at a host until `stop`. Returns the first wrong reply.
     fn count(&self, at: usize, command: String, stop: CancellationToken) -> JoinHandle<Result<(), String>> {
         let mut connection = self.connect(at);
@@ -99,81 +34,12 @@ impl Trio {
     }
 }
 
-impl Drop for Trio {
-    fn drop(&mut self) {
-        self.hosts.iter().for_each(|host| host.crash(Crash::Kill));
-    }
-}
-
-fn with_trio(seed: u64, test: impl AsyncFnOnce(&Trio, Random)) {
-    in_simulated_time(seed, |world, mut random| async move {
-        test(&Trio::start(&world, &mut random), random).await;
-    });
-}
-
 /// Adds to `n` as HTTP and gRPC do, which stay at a leader that is cut off.
 async fn add(node: Node, wait: Duration) -> Result<i64, WriteError> {
     let add = Command::Add { key: Key::new("n").expect("a short key"), by: 1 };
     match node.write(Transaction::single(add), Instant::now() + wait).await?[..] {
         [Outcome::Number { value, .. }] => Ok(value),
         ref other => panic!("{other:?}"),
-    }
-}
-
-#[derive(Clone, Copy, Debug)]
-enum Fault {
-    Crash(Crash),
-    /// The leader sends nothing, receives nothing, or neither, as in a pause.
-    Cut {
-        sends: bool,
-        receives: bool,
-    },
-    BreakLinks,
-    /// The connections of the followers go silent.
-    ForgetLinks,
-    Transfer,
-}
-
-const FAULTS: [Fault; 9] = [
-    Fault::Crash(Crash::Kill),
-    Fault::Crash(Crash::Power),
-    Fault::Cut { sends: false, receives: false },
-    Fault::Cut { sends: true, receives: false },
-    Fault::Cut { sends: false, receives: true },
-    Fault::BreakLinks,
-    Fault::BreakLinks,
-    Fault::ForgetLinks,
-    Fault::Transfer,
-];
-
-async fn inflict(trio: &Trio, fault: Fault, [leader, a, b]: [usize; 3], random: &mut Random) {
-    match fault {
-        Fault::Crash(crash) => {
-            trio.hosts[leader].crash(crash);
-            sleep(random.millis(1, 1_500)).await;
-            trio.hosts[leader].start();
-        }
-        Fault::Cut { sends, receives } => {
-            if !sends {
-                trio.cut(&[(leader, a), (leader, b)]);
-            }
-            if !receives {
-                trio.cut(&[(a, leader), (b, leader)]);
-            }
-            sleep(random.millis(100, 2_000)).await;
-            if random.percent(50) { trio.break_links() } else { trio.net.heal() }
-        }
-        Fault::BreakLinks => {
-            for _ in 0..3 {
-                trio.net.break_some(30 + random.below(71));
-                sleep(random.millis(1, 100)).await;
-            }
-        }
-        Fault::ForgetLinks => [a, b].into_iter().for_each(|at| trio.net.forget_connections(at, leader)),
-        Fault::Transfer => {
-            let deadline = Instant::now() + Duration::from_secs(2);
-            trio.node(leader).transfer_leadership(None, deadline).await.expect("a follower takes over");
-        }
     }
 }
 

@@ -54,6 +54,8 @@ mod rewinds;
 mod run;
 mod shards;
 mod slowness;
+mod trio;
+mod waiters;
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, mpsc};

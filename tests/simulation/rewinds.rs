@@ -109,3 +109,33 @@ fn no_version_and_no_position_names_two_writes() {
         });
     }
 }
+
+/// Goal: a power cut at any moment of the start that has noticed a loss does not make the next start forget it.
+#[test]
+fn an_interrupted_start_remembers_the_loss() {
+    in_simulated_time(1, |world, mut random| async move {
+        let host = Host::new(0, &[], false, &world, random.fork(0));
+        host.start();
+        let mut run = Run {
+            hosts: vec![Arc::clone(&host)],
+            random,
+            writes: Vec::new(),
+            positions: BTreeMap::new(),
+            versions: Vec::new(),
+        };
+        run.write().await;
+        let (saved, writes) = (run.crash_all(), run.writes.clone());
+        for delay_ms in 0..40 {
+            host.set_image(&saved[0]);
+            host.image().put(format!("{DATA}/created.json").as_ref(), RECORD_OF_A_COPY);
+            run.writes.clone_from(&writes);
+            host.start();
+            tokio::time::sleep(Duration::from_millis(delay_ms)).await;
+            host.crash(Crash::Power);
+            host.start();
+            run.write().await;
+            run.crash_all();
+        }
+        assert!(run.versions.is_sorted_by(|a, b| a < b), "{:?}", run.versions);
+    });
+}

@@ -7,15 +7,17 @@ use tokio::time::Instant;
 use super::calls::ScriptCalls;
 use super::census::Census;
 use super::tap::Tap;
-use super::turns::Turns;
 use super::watchdog::{ScriptLimits, Watchdog};
 use crate::commands::lua::Stop;
 use crate::commands::protocol::{Failure, Request};
-use crate::model::Listing;
+use crate::model::{Key, Listing, Mutation};
 use crate::store::KeyScan;
 
 /// Returns the text of INFO for a request. `None` if the node has stopped serving.
 pub(crate) type InfoSource = Arc<dyn Fn(&Request<'_>) -> Option<String> + Send + Sync>;
+
+/// Whether a pop of this key has to wait for blocked clients, after these mutations of its batch.
+pub(crate) type Precedence<'a> = &'a dyn Fn(&Key, &[Mutation]) -> bool;
 
 /// The leader beside the view of its round.
 pub(crate) struct Leader<'a> {
@@ -25,7 +27,7 @@ pub(crate) struct Leader<'a> {
     pub(crate) copies: &'a dyn Fn() -> usize,
     pub(crate) census: &'a Census,
     pub(crate) tap: &'a Tap,
-    pub(crate) turns: &'a Turns,
+    pub(crate) precedence: Precedence<'a>,
     pub(crate) watchdog: &'a Watchdog,
     pub(crate) scripts: ScriptLimits,
     /// `None` until the node serves clients.

@@ -4,12 +4,12 @@ mod calls;
 mod census;
 mod context;
 mod tap;
-mod turns;
+mod turn;
 mod watchdog;
 
 pub(crate) use calls::{ScriptCall, ScriptCalls};
 pub(crate) use census::{Census, REPORT_INTERVAL, Report};
-pub(crate) use context::{InfoSource, Leader, stopped};
+pub(crate) use context::{InfoSource, Leader, Precedence, stopped};
 pub(crate) use tap::Tap;
-pub(crate) use turns::{Turn, Turns};
+pub(crate) use turn::{Parking, Turn};
 pub(crate) use watchdog::{ScriptConfig, ScriptLimits, ScriptStops, Watchdog};

@@ -8,7 +8,6 @@
 //! ```
 
 mod applied_index;
-mod blocked;
 mod entry;
 mod feed;
 mod flushes;
@@ -32,9 +31,9 @@ mod streaming;
 mod take_error;
 mod throttle;
 mod transactions;
+mod wakeups;
 
 pub(crate) use applied_index::Applied;
-pub(crate) use blocked::Waiter;
 pub(crate) use feed::{Compacted, FeedReader};
 pub(crate) use lru_sample::{LruSample, SAMPLE_SIZE};
 pub(crate) use memento::Memento;
@@ -48,3 +47,4 @@ pub(crate) use state_hash::{Checkpoint, Difference, HashComparison};
 pub(crate) use state_machine::{Raft, StateMachine};
 pub(crate) use stream_ends::StreamMarks;
 pub(crate) use throttle::Throttle;
+pub(crate) use wakeups::{Sleeper, Wakeups};

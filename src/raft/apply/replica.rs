@@ -7,7 +7,7 @@
 //! Invariants:
 //!
 //! * `entry_lock` is held while an entry is applied. Whoever holds it sees the store between two entries.
-//! * Locks are taken in the order `entry_lock`, `applied`, `store`.
+//! * Locks are taken in the order `entry_lock`, `applied`, `store`, `lines`.
 //! * The store's lock is free between two transactions of an entry. So a reader may see a part of an entry.
 //! * `begun` names the entry before the store changes. So a reader that sees any effect of an entry finds
 //!   that entry in `begun`.
@@ -26,7 +26,6 @@ use tokio::sync::{Notify, OwnedMutexGuard, watch};
 use tokio_util::sync::CancellationToken;
 
 use super::applied_index::{Applied, AppliedIndex};
-use super::blocked::Blocked;
 use super::entry::Prepared;
 use super::feed::Feed;
 use super::foreign::ForeignWrites;
@@ -37,10 +36,11 @@ use super::staging::Staging;
 use super::state_hash::Checkpoints;
 use super::stream_ends::StreamEnds;
 use super::transactions::Progress;
+use super::wakeups::Wakeups;
 use crate::model::codec::DecodeError;
 use crate::model::{Level, Phase, ShardState, Tags, Timestamp, Touch};
 use crate::raft::log::{EntryTraces, GroupLog};
-use crate::raft::proposal::{Batch, Pending, Proposal};
+use crate::raft::proposal::{Batch, Lines, Pending, Proposal};
 use crate::raft::types::{LogId, StoredMembership};
 use crate::raft::{Failure, WriteError, YieldPolicy, run_long};
 use crate::store::{Effects, Store};
@@ -72,14 +72,15 @@ pub(crate) struct Replica {
     pub(crate) store: RwLock<Store>,
     pub(crate) applied: Mutex<Applied>,
     pub(crate) pending: Arc<Pending>,
-    pub(crate) settlements: Settlements,
+    pub(crate) settlements: Arc<Settlements>,
     pub(crate) foreign: ForeignWrites,
     /// The entry that last made this cluster a joining shard; 0 if this process has not applied it.
     pub(crate) joined_index: AtomicU64,
     pub(crate) staging: Staging,
     pub(crate) removals: Arc<Removals>,
     pub(crate) feed: Arc<Feed>,
-    pub(crate) blocked: Arc<Blocked>,
+    pub(crate) lines: Arc<Lines>,
+    pub(crate) wakeups: Arc<Wakeups>,
     pub(crate) stream_ends: Arc<StreamEnds>,
     /// The reason why this node can apply nothing more, if there is one.
     pub(crate) refusal: OnceLock<Failure>,
@@ -149,12 +150,13 @@ impl Replica {
             store,
             applied,
             pending,
-            settlements: Settlements::default(),
+            settlements: Arc::default(),
             foreign: ForeignWrites::default(),
             joined_index: AtomicU64::new(0),
             staging: Staging::default(),
             removals: Arc::new(Removals::new(last_index, u64::MAX, None)),
-            blocked: Arc::default(),
+            lines: Arc::default(),
+            wakeups: Arc::default(),
             stream_ends: Arc::default(),
             feed,
             refusal,
@@ -234,9 +236,9 @@ impl Replica {
         self.max_value_bytes.load(Ordering::Acquire)
     }
 
-    /// Whether a client waits for entries. Each such client shares the feed or the lines.
+    /// Whether a client waits for entries. Each such client shares the feed or the wake-ups.
     pub(crate) fn is_watched(&self) -> bool {
-        Arc::strong_count(&self.feed) > 1 || Arc::strong_count(&self.blocked) > 1
+        Arc::strong_count(&self.feed) > 1 || Arc::strong_count(&self.wakeups) > 1
     }
 
     /// The level in force, shared with readers that need no lock.
@@ -310,6 +312,10 @@ impl Replica {
         }
         self.foreign.keep_transactions(&foreign, positions.iter().zip(&replies));
         self.end(id, effects);
+        if !is_current {
+            let store = self.store.read();
+            self.lines.change(|lines| lines.check_all(&store));
+        }
         let is_own = |(position, reply)| (!foreign.has(position)).then_some(reply);
         match batch {
             Some(batch) if is_current => batch.answer(replies),
@@ -329,9 +335,10 @@ impl Replica {
         if let Some(events) = &mut events {
             events.at = self.now();
             self.stream_ends.note(events, &self.store);
-            self.blocked.wake(events);
+            self.wakeups.note_entry(events);
         }
         let store = self.store.read();
+        events.iter().for_each(|events| self.lines.note_entry(events, &store));
         follow_rules(&self.feed, &store);
         let stamp = store.stamp(id.leader_id.term);
         drop(store);
@@ -501,7 +508,7 @@ impl Replica {
             self.feed.reset(last.index, stamp);
             follow_rules(&self.feed, &self.store.read());
             self.stream_ends.clear();
-            self.blocked.wake_all();
+            self.wakeups.wake(b"");
             self.publish(&last);
         }
         old

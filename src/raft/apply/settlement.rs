@@ -10,6 +10,7 @@
 //! This holds because a leader proposes a tag only in the tag's term, and never after its fence.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use bytes::Bytes;
 use parking_lot::Mutex;
@@ -61,8 +62,8 @@ struct Unsettled {
 pub(super) struct OwnWrites(Vec<(usize, Unsettled)>);
 
 /// The caller's side of a write. Dropping it gives the write up.
-pub(crate) struct Tagged<'a> {
-    settlements: &'a Settlements,
+pub(crate) struct Tagged {
+    settlements: Arc<Settlements>,
     pub(crate) tag: Tag,
     receiver: Option<oneshot::Receiver<Settlement>>,
 }
@@ -109,7 +110,7 @@ impl Default for Settlements {
 
 impl Settlements {
     /// Tags a write that is about to be sent to the leader of `term`.
-    pub(crate) fn tag(&self, term: u64, reads: Vec<(usize, Query)>) -> Tagged<'_> {
+    pub(crate) fn tag(self: &Arc<Self>, term: u64, reads: Vec<(usize, Query)>) -> Tagged {
         let (caller, receiver) = oneshot::channel();
         let write = Unsettled { term, reads, is_response_lost: false, caller };
         let mut state = self.state.lock();
@@ -121,7 +122,7 @@ impl Settlements {
             state.writes.insert(sequence, write);
         }
         Tagged {
-            settlements: self,
+            settlements: Arc::clone(self),
             tag: Tag { sender: self.sender, sequence, term },
             receiver: Some(receiver),
         }
@@ -139,6 +140,12 @@ impl Settlements {
         }
         let take = |(position, sequence)| Some((position, state.writes.remove(&sequence)?));
         OwnWrites(tags.of(self.sender).filter_map(take).collect())
+    }
+
+    /// Takes the leader's late response to a parked batch. Returns whether its caller still waits.
+    pub(crate) fn settle_parked(&self, sender: u64, sequence: u64, replies: Bytes) -> bool {
+        let write = (sender == self.sender).then(|| self.state.lock().writes.remove(&sequence)).flatten();
+        write.map(|write| write.settle(Settlement::Evaluated(replies))).is_some()
     }
 
     /// Gives up the writes that a snapshot up to an entry of `term` may contain.
@@ -176,7 +183,7 @@ impl State {
     }
 }
 
-impl Tagged<'_> {
+impl Tagged {
     /// Waits for the outcome. `None` if the log will not give it. Cancel safe.
     pub(crate) async fn settlement(&mut self) -> Option<Settlement> {
         let settlement = self.receiver.as_mut()?.await.ok();
@@ -193,7 +200,7 @@ impl Tagged<'_> {
     }
 }
 
-impl Drop for Tagged<'_> {
+impl Drop for Tagged {
     fn drop(&mut self) {
         if self.receiver.is_some() {
             self.settlements.state.lock().writes.remove(&self.tag.sequence);
@@ -208,7 +215,7 @@ mod tests {
     use super::*;
 
     /// `None` while the write waits.
-    fn outcome(write: &mut Tagged<'_>) -> Option<Option<Settlement>> {
+    fn outcome(write: &mut Tagged) -> Option<Option<Settlement>> {
         write.settlement().now_or_never()
     }
 
@@ -218,7 +225,7 @@ mod tests {
     /// same sequence of another process does not count.
     #[test]
     fn a_later_term_rules_out_what_the_log_lacks() {
-        let settlements = Settlements::default();
+        let settlements = Arc::<Settlements>::default();
         let [mut first, mut second, mut later] = [5, 5, 6].map(|term| settlements.tag(term, Vec::new()));
         let mut tags = Tags::default();
         tags.push(Tag { sender: first.tag.sender ^ 1, ..second.tag }, 0);
@@ -235,7 +242,7 @@ mod tests {
     /// Goal: a fence rules out only the writes of its sender, up to its sequence and up to the term of its entry.
     #[test]
     fn a_fence_rules_out_the_writes_before_it() {
-        let settlements = Settlements::default();
+        let settlements = Arc::<Settlements>::default();
         let mut writes = [5, 6, 5, 5].map(|term| settlements.tag(term, Vec::new()));
         assert_eq!(settlements.wanted_fence().now_or_never(), None);
         writes[0].note_lost_response();

@@ -13,6 +13,7 @@ use parking_lot::Mutex;
 use tokio::time::{Duration, Instant, timeout};
 use tonic::{Status, Streaming};
 
+use super::parked;
 use super::shards::{self, ShardHandler};
 use crate::boxed::{boxed, spawn_blocking};
 use crate::model::{ClockOffset, LogEntry, Slot, Timestamp, Touch, Version, codec};
@@ -235,7 +236,8 @@ impl Dispatcher {
             };
         }
         if let Some(forward) = forward {
-            let frames = self.admit(&envelope).and_then(|handles| handles.forward(forward));
+            let frames =
+                self.admit(&envelope).and_then(|handles| handles.forward(envelope.from.node, forward));
             return match frames {
                 Ok(frames) => {
                     let frames = frames.map(Some).chain(stream::iter([None]));
@@ -305,6 +307,10 @@ impl MemberHandles {
             PeerRequest::Subscribers(counts) => {
                 let from = if counts.reporter == 0 { from } else { counts.reporter };
                 let is_accepted = self.barrier.leader.batcher.record_subscribers(from, &counts.into());
+                PeerResponse::Accepted(message::Accepted { is_accepted })
+            }
+            PeerRequest::Unparked(message::Unparked { sender, sequence, replies }) => {
+                let is_accepted = self.barrier.replica.settlements.settle_parked(sender, sequence, replies);
                 PeerResponse::Accepted(message::Accepted { is_accepted })
             }
             PeerRequest::KillScript(_) => PeerResponse::Accepted(message::Accepted {
@@ -421,7 +427,7 @@ impl MemberHandles {
     }
 
     /// Proposes forwarded transactions as the leader.
-    fn forward(&self, forward: Forward) -> Result<BoxStream<'static, Forwarded>, Rejection> {
+    fn forward(&self, from: u64, forward: Forward) -> Result<BoxStream<'static, Forwarded>, Rejection> {
         let Ok(LogEntry { level, transactions, .. }) = codec::decode(&forward.entry) else {
             return Err(Rejection::Malformed);
         };
@@ -453,7 +459,7 @@ impl MemberHandles {
             trace,
         });
         if !forward.batches.is_empty() {
-            return self.evaluate(writes.zip(forward.batches));
+            return self.evaluate(from, writes.zip(forward.batches));
         }
         let results = Arc::clone(&self.barrier.leader.batcher).write_many(writes.collect());
         Ok(results.flat_map(|(place, result)| stream::iter(bounded_frames(place as u32, result))).boxed())
@@ -462,6 +468,7 @@ impl MemberHandles {
     /// Runs forwarded batches in rounds.
     fn evaluate(
         &self,
+        from: u64,
         batches: impl Iterator<Item = (ForwardedWrite, message::BatchMessage)>,
     ) -> Result<BoxStream<'static, Forwarded>, Rejection> {
         let results = FuturesUnordered::new();
@@ -473,8 +480,19 @@ impl MemberHandles {
                 (Arc::clone(&self.barrier), trace.map(|request| Stages::of(request, "queue")));
             results.push(async move {
                 let options = WriteOptions { tag, ..WriteOptions::until(deadline) };
+                let attempt = batch.terms.turn.zip(tag);
                 let replies = match barrier.leader.batcher.evaluate(batch, &options, stages).await {
-                    Ok(evaluated) => barrier.confirm_round(evaluated, deadline).await,
+                    Ok(mut evaluated) => {
+                        if let Some((attempt, later)) = attempt.zip(evaluated.later.take()) {
+                            tokio::spawn(boxed(parked::respond(
+                                Arc::clone(&barrier.leader),
+                                from,
+                                attempt,
+                                later,
+                            )));
+                        }
+                        barrier.confirm_round(evaluated, deadline).await
+                    }
                     Err(error) => Err(error),
                 };
                 reply_frames(place as u32, replies)

@@ -3,6 +3,7 @@
 mod appends;
 mod dispatcher;
 mod framed;
+mod parked;
 mod server;
 mod shards;
 mod votes;

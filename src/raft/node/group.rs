@@ -27,7 +27,7 @@ use super::leadership::Leadership;
 use super::sizer::Sizer;
 use crate::clock::Stopwatch;
 use crate::commands::Batch;
-use crate::model::Level;
+use crate::model::{Level, Timestamp};
 use crate::raft::Options;
 use crate::raft::apply::{LruSample, MemoryLimit, Raft, Replica, Snapshots};
 use crate::raft::cluster::{Members, MembersConfig};
@@ -74,6 +74,8 @@ pub(super) struct Group {
     pub(super) forwarder: Forwarder<Write>,
     /// The same for batches of commands.
     pub(super) batch_forwarder: Forwarder<Arc<Batch>>,
+    /// The start and the serial number of the last wait of a blocked client.
+    pub(super) last_arrival: Mutex<(Timestamp, u64)>,
     pub(super) leadership: Leadership,
     /// Why the leader has not raised the level to the floor.
     pub(super) floor_obstacle: Mutex<Option<String>>,
@@ -103,7 +105,8 @@ impl Group {
         let touches = Arc::new(LruSample::default());
         let sizing = options.sizing().on_disk(host.wal.disk_bytes());
         let memory = MemoryLimit::new(Arc::clone(&core.replica), sizing);
-        let batcher = Arc::new(Batcher::new(Arc::clone(&touches), host.wal.clone(), memory));
+        let lines = Arc::clone(&core.replica.lines);
+        let batcher = Arc::new(Batcher::new(Arc::clone(&touches), host.wal.clone(), memory, lines));
         let leadership = Leadership::new(&core, host, Arc::clone(&batcher), options, first_level);
         let committer = core.committer(options, peers);
         let time_note = core.time_note(host);
@@ -157,6 +160,7 @@ impl Group {
             touches,
             batcher,
             leadership,
+            last_arrival: Mutex::default(),
             floor_obstacle: Mutex::default(),
             contact: Contact::new(Arc::clone(&leader)),
             log_lag: Lag::new(MAX_LOG_LAG),

@@ -35,6 +35,7 @@ mod memory;
 mod open;
 mod operations;
 mod order;
+mod parked;
 mod peer_setup;
 mod peers;
 mod quorum_disks;
@@ -54,3 +55,4 @@ mod writes;
 
 pub use backup::Backup;
 pub use handle::{Consistency, Node, Read};
+pub(crate) use parked::{Parked, Unparked};

@@ -73,7 +73,7 @@ impl Group {
             let time = Arc::clone(&group.time);
             let replica = Arc::clone(&group.replica);
             // This task ends with the core. The health task reports the reason.
-            group.batcher.run(group.committer.clone(), time, replica).await;
+            group.batcher.run(group.committer.clone(), time, replica, group.leader.roster.clone()).await;
         });
         self.spawn(
             "raft-committer",
@@ -84,6 +84,9 @@ impl Group {
                 group.until_stopped(group.host.epochs.end_rewind(&group.barrier)).await;
             });
         }
+        self.spawn("raft-offers", |group| async move {
+            group.until_stopped(group.replica.lines.lapse_offers()).await
+        });
         self.spawn("raft-lead", |group| async move { group.until_stopped(group.leadership.run()).await });
         self.spawn("raft-floor", |group| async move { group.until_stopped(group.reach_floor()).await });
         self.spawn("raft-forwarder", |group| async move { group.until_stopped(group.forwarder.run()).await });

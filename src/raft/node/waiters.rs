@@ -1,11 +1,12 @@
-//! [`Waiters`]: where blocked clients line up for the elements of a key.
+//! [`Waiters`]: the turns of blocked clients, and their view of the store.
 
-use std::sync::Arc;
+use std::time::Duration;
 
 use super::group::Group;
 use super::handle::Node;
+use crate::commands::Turn;
 use crate::model::{Demand, Key, Timestamp};
-use crate::raft::apply::{StreamMarks, Waiter};
+use crate::raft::apply::{Sleeper, StreamMarks};
 
 /// The clients of this node that wait for elements.
 #[derive(Clone, Copy)]
@@ -25,26 +26,23 @@ impl Waiters<'_> {
         self.group.replica.stream_ends.mark(keys, until, &self.group.replica.store)
     }
 
-    /// The cluster time at which a client of this node begins to wait. It never goes back.
-    pub(crate) fn arrival(self) -> Timestamp {
-        self.group.replica.blocked.arrival(self.group.time.now())
+    /// The turn of a wait that begins now. A follower's estimate of the time can go back, but its clients keep their order.
+    pub(crate) fn next_turn(self, timeout: Option<Duration>) -> Turn {
+        let now = self.group.time.now();
+        let (since, serial) = &mut *self.group.last_arrival.lock();
+        (*since, *serial) = (now.max(*since), *serial + 1);
+        let timeout_ms = timeout.map_or(u64::MAX, |timeout| timeout.as_millis() as u64);
+        let until = Timestamp(since.0.saturating_add(timeout_ms));
+        Turn { since: *since, boot: self.group.leader.roster.me().boot as u64, serial: *serial, until }
     }
 
-    /// Whether clients wait for a list or a sorted set with this key.
-    pub(crate) fn has_waiters(self, key: &Key) -> bool {
-        self.group.replica.blocked.awaited(key).next().is_some()
+    /// Watches these keys for the client with this serial number.
+    pub(crate) fn watch(self, demands: &[(Key, Demand)], serial: u64) -> Sleeper {
+        self.group.replica.wakeups.enter(demands, serial)
     }
 
-    /// Whether this node's store has elements for those clients.
-    pub(crate) fn has_due_waiters(self, key: &Key) -> bool {
-        let replica = &self.group.replica;
-        replica.blocked.awaited(key).any(|kind| replica.store.read().supply(key, &Demand::Elements(kind)) > 0)
-    }
-
-    /// Lines up for elements of these keys, for a client that has waited `since` then.
-    pub(crate) fn waiter(self, demands: Vec<(Key, Demand)>, since: Timestamp) -> Waiter {
-        let replica = Arc::clone(&self.group.replica);
-        let supply = Box::new(move |key: &Key, demand: &Demand| replica.store.read().supply(key, demand));
-        Waiter::new(Arc::clone(&self.group.replica.blocked), demands, since, supply)
+    /// Whether this node's store has elements for a demand.
+    pub(crate) fn has_supply(self, (key, demand): &(Key, Demand)) -> bool {
+        self.group.replica.store.read().supply(key, demand) > 0
     }
 }

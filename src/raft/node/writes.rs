@@ -22,13 +22,14 @@ use tokio::time::{Duration, Instant, sleep, sleep_until, timeout_at};
 
 use super::group::Group;
 use super::handle::Node;
+use super::parked::Parked;
 use crate::boxed::boxed;
 use crate::commands::{Batch, Replies};
 use crate::model::limits::MAX_ROUND_BYTES;
 use crate::model::{Fence, Level, Query, Tag, Transaction};
 use crate::raft::apply::{Settlement, Tagged};
 use crate::raft::peer::message::{Notes, PeerRequest, decode_replies};
-use crate::raft::proposal::WriteOptions;
+use crate::raft::proposal::{RoundReceiver, WriteOptions};
 use crate::raft::propose::{Write, forward_long};
 use crate::raft::read::Route;
 use crate::raft::{Reply, WriteError};
@@ -54,9 +55,16 @@ impl FromLog for Reply {
     }
 }
 
-impl FromLog for Replies {
-    fn from_log(settlement: Settlement) -> Option<Replies> {
-        if let Settlement::Evaluated(bytes) = settlement { decode_replies(bytes) } else { None }
+/// The replies to a batch. This node may have parked it as the leader.
+type Response = (Replies, Option<RoundReceiver>);
+
+impl FromLog for Response {
+    fn from_log(settlement: Settlement) -> Option<Response> {
+        if let Settlement::Evaluated(bytes) = settlement {
+            Some((decode_replies(bytes)?, None))
+        } else {
+            None
+        }
     }
 }
 
@@ -96,10 +104,10 @@ impl Writes<'_> {
                 }
             }
         };
-        boxed(self.at_leader(&reads, options, attempt)).await
+        boxed(self.at_leader(&reads, options, attempt, &mut None)).await
     }
 
-    /// Runs a batch in a round of the leader.
+    /// Runs a batch in a round of the leader. Returns its replies, and the wait of an attempt that the leader has parked.
     ///
     /// # Errors
     /// As [`Node::write`].
@@ -107,8 +115,22 @@ impl Writes<'_> {
         self,
         batch: Batch,
         options: &WriteOptions<'_>,
-    ) -> Result<Replies, WriteError> {
-        let batch = Arc::new(batch);
+    ) -> Result<(Replies, Option<Parked>), WriteError> {
+        let (turn, mut tagged) = (batch.terms.turn, None);
+        let (replies, later) = self.run_round(Arc::new(batch), options, &mut tagged).await?;
+        let parked = |turn| {
+            Parked::new(turn, later.map(|later| (Arc::clone(&self.group.replica.lines), later)), tagged)
+        };
+        let parked = turn.filter(|_| replies.is_parked).map(parked);
+        Ok((replies, parked))
+    }
+
+    async fn run_round(
+        self,
+        batch: Arc<Batch>,
+        options: &WriteOptions<'_>,
+        tagged: &mut Option<Tagged>,
+    ) -> Result<Response, WriteError> {
         if self.is_alone() && options.tag.is_none() {
             let started = Instant::now();
             let result = self.evaluate_here(Arc::clone(&batch), options).await;
@@ -117,7 +139,7 @@ impl Writes<'_> {
                 return result;
             }
         }
-        boxed(self.evaluate_at_leader(batch, options)).await
+        boxed(self.evaluate_at_leader(batch, options, tagged)).await
     }
 
     /// Whether this node serves and no other one can lead, so that a write needs no tag and no failover.
@@ -130,22 +152,24 @@ impl Writes<'_> {
         self,
         batch: Arc<Batch>,
         options: &WriteOptions<'_>,
-    ) -> Result<Replies, WriteError> {
-        let evaluated = self.group.batcher.evaluate(batch, options, Stages::begin("queue")).await?;
-        self.group.barrier.confirm_round(evaluated, options.deadline).await
+    ) -> Result<Response, WriteError> {
+        let mut evaluated = self.group.batcher.evaluate(batch, options, Stages::begin("queue")).await?;
+        let later = evaluated.later.take();
+        Ok((self.group.barrier.confirm_round(evaluated, options.deadline).await?, later))
     }
 
     async fn evaluate_at_leader(
         self,
         batch: Arc<Batch>,
         options: &WriteOptions<'_>,
-    ) -> Result<Replies, WriteError> {
+        tagged: &mut Option<Tagged>,
+    ) -> Result<Response, WriteError> {
         let attempt = |route, tag| {
             let batch = Arc::clone(&batch);
             async move {
                 let options = &WriteOptions { tag, ..*options };
-                match route {
-                    Route::Here(_) => self.evaluate_here(batch, options).await,
+                let replies = match route {
+                    Route::Here(_) => return self.evaluate_here(batch, options).await,
                     // The caller then sends the transactions one by one.
                     Route::There(..) if !self.is_understood(&batch, tag) => Err(WriteError::TooLarge),
                     Route::There(_, handle) if batch.size() > MAX_ROUND_BYTES => {
@@ -155,10 +179,11 @@ impl Writes<'_> {
                         // Boxed, so that the leader moves a smaller future.
                         boxed(self.group.batch_forwarder.write((id, *handle), batch, options)).await
                     }
-                }
+                };
+                Ok((replies?, None))
             }
         };
-        self.at_leader(&[], options, attempt).await
+        self.at_leader(&[], options, attempt, tagged).await
     }
 
     /// Whether the leader of the tag's term, which alone can propose the batch, keeps its transactions atomic.
@@ -168,11 +193,13 @@ impl Writes<'_> {
     }
 
     /// Runs `attempt` with the way to the leader, and waits while there is none. `reads` are the queries within the write.
+    /// `tagged` gets the tag of the last attempt.
     async fn at_leader<T: FromLog, F: Future<Output = Result<T, WriteError>>>(
         self,
         reads: &[(usize, Query)],
         options: &WriteOptions<'_>,
         attempt: impl Fn(Route, Option<Tag>) -> F,
+        tagged: &mut Option<Tagged>,
     ) -> Result<T, WriteError> {
         let Group { leader, replica, .. } = self.group;
         let WriteOptions { deadline, failover_deadline, .. } = *options;
@@ -194,13 +221,13 @@ impl Writes<'_> {
             let mut rejected_term = None;
             if let Some(route) = leader.route() {
                 let (term, is_remote) = (leader.term(), matches!(route, Route::There(..)));
-                let tagged = (!leader.is_alone()).then(|| replica.settlements.tag(term, reads.to_vec()));
+                *tagged = (!leader.is_alone()).then(|| replica.settlements.tag(term, reads.to_vec()));
                 // A sole voter has no failover, and so needs no timer.
                 let failover_deadline = failover_deadline.filter(|_| !leader.is_alone());
                 let response = pin!(attempt(route, tagged.as_ref().map(|tagged| tagged.tag)));
                 let result = tokio::select! {
                     biased;
-                    result = settle(response, tagged, wait_until) => result,
+                    result = settle(response, tagged.as_mut(), wait_until) => result,
                     () = self.fails_over_too_long(term, failover_deadline) => Err(WriteError::UnknownOutcome),
                 };
                 match result {
@@ -314,23 +341,23 @@ impl Group {
 /// log until `deadline`.
 async fn settle<T: FromLog>(
     mut response: Pin<&mut impl Future<Output = Result<T, WriteError>>>,
-    tagged: Option<Tagged<'_>>,
+    tagged: Option<&mut Tagged>,
     deadline: Instant,
 ) -> Result<T, WriteError> {
-    let Some(mut tagged) = tagged else { return response.await };
+    let Some(tagged) = tagged else { return response.await };
     let result = tokio::select! {
         biased;
         result = &mut response => result,
-        Some(result) = from_log(&mut tagged) => return result,
+        Some(result) = from_log(tagged) => return result,
     };
     if !matches!(result, Err(WriteError::UnknownOutcome)) {
         return result;
     }
     tagged.note_lost_response();
-    timeout_at(deadline, from_log(&mut tagged)).await.ok().flatten().unwrap_or(result)
+    timeout_at(deadline, from_log(tagged)).await.ok().flatten().unwrap_or(result)
 }
 
-async fn from_log<T: FromLog>(tagged: &mut Tagged<'_>) -> Option<Result<T, WriteError>> {
+async fn from_log<T: FromLog>(tagged: &mut Tagged) -> Option<Result<T, WriteError>> {
     match tagged.settlement().await? {
         Settlement::NotApplied => Some(Err(WriteError::NoLeader)),
         applied => T::from_log(applied).map(Ok),

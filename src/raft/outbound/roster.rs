@@ -19,6 +19,9 @@ use crate::raft::types::StoredMembership;
 /// A member that lags counts as catching up for this long after it has stored further entries.
 const PROGRESS_TIMEOUT: Duration = Duration::from_secs(5);
 
+/// A member has missed a heartbeat if its response takes this much longer than the last one.
+const LATE_RESPONSE: Duration = Duration::from_millis(100);
+
 /// The members that this node knows: their addresses, connections and last reports. Clones are cheap and
 /// share them.
 #[derive(Clone)]
@@ -232,6 +235,17 @@ impl Roster {
     /// Whether a member has reported that no client waits for its entries.
     pub(super) fn is_unwatched(&self, id: u64) -> bool {
         self.0.answers.lock().get(&id).is_some_and(|(_, report)| report.is_unwatched)
+    }
+
+    /// Whether the process with this boot id is a member that has not missed a heartbeat.
+    pub(crate) fn is_responsive(&self, boot: u64) -> bool {
+        let answers = self.0.answers.lock();
+        let found = answers.iter().find(|(_, (_, report))| u128::from(report.boot) as u64 == boot);
+        let Some((id, answered)) = found.map(|(id, (at, _))| (*id, *at)) else { return false };
+        drop(answers);
+        let is_late =
+            |since: Instant| since.elapsed() > LATE_RESPONSE + self.round_trip(id).unwrap_or_default();
+        !(self.unanswered_since(id).is_some_and(is_late) && is_late(answered))
     }
 
     /// When a member last answered a heartbeat or acknowledged entries, if ever.

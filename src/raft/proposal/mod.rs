@@ -7,13 +7,15 @@
 pub(crate) mod budget;
 mod client;
 mod held;
+mod lines;
 mod packing;
 mod proposals;
 mod wakeup;
 
 pub(crate) use budget::{Budget, BudgetShare};
 pub(crate) use client::{CLIENT_CHECK_INTERVAL, Liveness, WriteOptions, wait_or_withdraw};
-pub(crate) use held::{Evaluated, Held, RoundSender};
+pub(crate) use held::{Evaluated, Held, RoundReceiver, RoundSender};
+pub(crate) use lines::{Lines, State as LineState, Way};
 pub(crate) use packing::{InFlight, InFlightSlot, Packing, ParcelKind, Ticket};
 pub(crate) use proposals::{Batch, Caller, Pending, Proposal, Reply, ReplySender, WriteResult};
 pub(crate) use wakeup::{Wakeup, gather};

@@ -20,12 +20,12 @@ use super::queue::{Phase, Queue, QueuedTransaction, is_seed};
 use super::rounds::Waiting;
 use super::script_thread::ScriptThread;
 use crate::boxed::boxed;
-use crate::commands::{self, Census, Turns};
+use crate::commands::{self, Census};
 use crate::model::limits::{MAX_BATCH_BYTES, MAX_ROUND_BYTES, MAX_UNCHECKED_DELAY};
 use crate::model::{Fence, LogRoom, Principal, Query, Transaction, WriteKind};
 use crate::raft::apply::{LruSample, MemoryLimit};
 use crate::raft::proposal::{
-    Budget, Caller, Evaluated, InFlight, ReplySender, Ticket, Wakeup, WriteOptions, wait_or_withdraw,
+    Budget, Caller, Evaluated, InFlight, Lines, ReplySender, Ticket, Wakeup, WriteOptions, wait_or_withdraw,
 };
 use crate::raft::{Reply, WriteError};
 use crate::telemetry::trace::Stages;
@@ -52,7 +52,7 @@ pub(crate) struct Batcher {
     /// The subscribers of all nodes, while this node leads.
     pub(super) census: Arc<Census>,
     /// The blocked clients of all nodes, while this node leads.
-    pub(super) turns: Arc<Turns>,
+    pub(crate) lines: Arc<Lines>,
     /// Transactions that were accepted and not answered yet.
     pub(super) pending: AtomicU64,
 }
@@ -69,8 +69,8 @@ impl Drop for Withdrawal<'_> {
 }
 
 impl Batcher {
-    pub(crate) fn new(touches: Arc<LruSample>, wal: Wal, memory: MemoryLimit) -> Batcher {
-        let changed = Arc::new(Notify::new());
+    pub(crate) fn new(touches: Arc<LruSample>, wal: Wal, memory: MemoryLimit, lines: Arc<Lines>) -> Batcher {
+        let changed = Arc::clone(&lines.changed);
         Batcher {
             queue: Mutex::default(),
             leads: AtomicU64::new(0),
@@ -85,7 +85,7 @@ impl Batcher {
             scripts: ScriptThread::default(),
             queue_timeout: OnceLock::new(),
             census: Arc::default(),
-            turns: Arc::default(),
+            lines,
             pending: AtomicU64::new(0),
         }
     }
@@ -140,6 +140,7 @@ impl Batcher {
             sender,
             budget,
             stages,
+            horizon: u64::MAX,
         };
         let may_go = {
             let mut queue = self.queue.lock();
@@ -243,7 +244,8 @@ impl Batcher {
         self.leads.store(0, Ordering::Release);
         self.disks.forget_quorum();
         self.census.clear();
-        self.turns.clear();
+        // The proposer ends the lines, because a round may be running.
+        self.changed.notify_one();
         let mut queue = self.queue.lock();
         queue.phase = Phase::Follows;
         queue.tick = false;

@@ -93,6 +93,11 @@ impl DiskSpace {
         matches!(self.state(), Disks::Full(_))
     }
 
+    /// Whether they take any entry.
+    pub(crate) fn are_open(&self) -> bool {
+        self.state() == Disks::Open
+    }
+
     /// The bytes that this node's log takes for entries that add no data. The maximum while its disk has space.
     pub(crate) fn own_room_bytes(&self) -> u64 {
         match self.wal.lack() {

@@ -237,7 +237,8 @@ mod tests {
             log,
             (crate::model::Level::LATEST, 4_096),
         );
-        Arc::new(Batcher::new(Arc::default(), wal, MemoryLimit::new(Arc::new(replica), Default::default())))
+        let memory = MemoryLimit::new(Arc::new(replica), Default::default());
+        Arc::new(Batcher::new(Arc::default(), wal, memory, Arc::default()))
     }
 
     /// Goal: the queue drops the transaction of a cancelled request, so that it is not proposed later.

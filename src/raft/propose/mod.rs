@@ -14,6 +14,7 @@ mod proposer;
 mod queue;
 mod rounds;
 mod script_thread;
+mod serving;
 mod staging;
 
 pub(crate) use batcher::Batcher;

@@ -9,14 +9,16 @@ use tokio::time::{sleep, sleep_until};
 use super::batcher::Batcher;
 use super::disks::{Disks, SPACE_CHECK_INTERVAL};
 use super::pipeline::Pipeline;
-use super::queue::{Content, Next, Parcel, is_seed};
+use super::queue::{Content, Next, Parcel, Queue, is_seed};
 use super::rounds::{self, Evaluation, Plan, Waiting};
+use super::serving::Serving;
 use super::staging;
 use crate::boxed::boxed;
-use crate::model::{Level, LogEntry, LogRoom, Touch, WriteKind, codec};
+use crate::model::{Fence, Level, LogEntry, LogRoom, Tag, Timestamp, Touch, WriteKind, codec};
 use crate::raft::WriteError;
 use crate::raft::apply::{Replica, Throttle};
 use crate::raft::commit::Committer;
+use crate::raft::outbound::Roster;
 use crate::raft::proposal::{Batch, InFlightSlot, ParcelKind, Proposal};
 use crate::raft::time::ClusterTime;
 use crate::store::Unapplied;
@@ -38,7 +40,11 @@ struct Proposer<'a> {
     committer: Committer,
     time: Arc<ClusterTime>,
     replica: Arc<Replica>,
+    roster: Roster,
     pipeline: Pipeline,
+    /// The term of the places in the lines of blocked clients, and the time of their last sweep.
+    lines_term: Option<u64>,
+    swept_at: Timestamp,
 }
 
 /// An encoded entry with its callers.
@@ -53,8 +59,18 @@ struct Entry {
 
 impl Batcher {
     /// Proposes entries until the batcher is closed. One task runs this.
-    pub(crate) async fn run(&self, committer: Committer, time: Arc<ClusterTime>, replica: Arc<Replica>) {
-        Proposer { batcher: self, committer, time, replica, pipeline: Pipeline::default() }.run().await;
+    pub(crate) async fn run(
+        &self,
+        committer: Committer,
+        time: Arc<ClusterTime>,
+        replica: Arc<Replica>,
+        roster: Roster,
+    ) {
+        let (pipeline, lines_term, swept_at) = Default::default();
+        Proposer { batcher: self, committer, time, replica, roster, pipeline, lines_term, swept_at }
+            .run()
+            .await;
+        self.lines.lock().clear();
     }
 }
 
@@ -73,7 +89,7 @@ impl Proposer<'_> {
             if kind == WriteKind::Empty
                 && disks.room().is_some_and(|room| !room.takes(WriteKind::Empty, bytes.len()))
             {
-                batch.fail(WriteError::OutOfDisk);
+                self.fail(batch, WriteError::OutOfDisk);
                 continue;
             }
             let is_removal = kind == WriteKind::Empty || disks.room().is_some();
@@ -86,7 +102,7 @@ impl Proposer<'_> {
             let grant = match grant {
                 Ok(grant) => grant,
                 Err(error) => {
-                    batch.fail(error);
+                    self.fail(batch, error);
                     continue;
                 }
             };
@@ -103,6 +119,13 @@ impl Proposer<'_> {
         }
     }
 
+    /// Gives up an entry that was not proposed. The elements that it would have popped are there for blocked clients.
+    fn fail(&self, batch: Batch, error: WriteError) {
+        batch.fail(error);
+        let store = self.replica.read();
+        self.batcher.lines.lock().check_all(&store);
+    }
+
     /// Encodes the entry of a parcel, unless the disks have refused all of it.
     fn parcel_entry(
         &self,
@@ -110,6 +133,13 @@ impl Proposer<'_> {
         disks: Disks,
         place: InFlightSlot,
     ) -> Option<Entry> {
+        for Fence { sender, sequence } in &tags.fences {
+            let is_fenced = |tag: Tag| tag.sender == *sender && tag.sequence <= *sequence;
+            self.batcher
+                .lines
+                .lock()
+                .remove_if(|_, place| place.way.as_ref().and_then(|way| way.tag).is_some_and(is_fenced));
+        }
         if disks != Disks::Open && transactions.is_empty() && !tick {
             return None;
         }
@@ -147,14 +177,17 @@ impl Proposer<'_> {
         }
         let commands = batches.iter().map(|waiting| waiting.batch.len()).sum();
         let overlaps = !in_flight.is_empty();
+        self.keep_lines(Some(term));
         let plan = self.plan(in_flight, disks);
+        plan.serving.sweep(&mut self.swept_at);
         let Plan { at, number, .. } = plan;
-        let Evaluation { round, held, mut stages, touches, has_scripts } =
+        let Evaluation { round, held, mut stages, touches, has_scripts, delayed } =
             rounds::run(plan, &mut batches, &batcher.scripts).await;
         let is_bulk = commands > MAX_OVERLAPPED_COMMANDS && !has_scripts;
-        self.pipeline.must_drain = overlaps && !batches.is_empty() || is_bulk;
-        if !batches.is_empty() {
-            self.requeue(batches);
+        self.pipeline.must_drain =
+            overlaps && (!batches.is_empty() || batcher.lines.lock().is_due()) || is_bulk;
+        if !batches.is_empty() || !delayed.is_empty() {
+            self.requeue(batches, delayed);
         }
         touches.into_iter().for_each(|touch| batcher.touches.note(touch));
         let Some(round) = round else {
@@ -179,7 +212,7 @@ impl Proposer<'_> {
         };
         match staged {
             Ok(()) => return Some(Entry { bytes: codec::COMMIT, batch, round: Some(number), kind }),
-            Err(error) => batch.fail(error),
+            Err(error) => self.fail(batch, error),
         }
         // Any entry makes the members drop the parts.
         batcher.tick();
@@ -190,13 +223,14 @@ impl Proposer<'_> {
         let last_round = in_flight.iter().rev().find_map(|entry| entry.round);
         let memory = &self.batcher.memory;
         let added_bytes: u64 = in_flight.iter().map(|entry| entry.footprint.added_bytes()).sum();
+        let at = in_flight.iter().map(|entry| entry.footprint.at).fold(self.time.now(), Ord::max);
         Plan {
             replica: Arc::clone(&self.replica),
             census: Arc::clone(&self.batcher.census),
             tap: Arc::clone(&self.batcher.scripts.tap),
-            turns: Arc::clone(&self.batcher.turns),
+            serving: self.serving(at),
             info: self.batcher.scripts.info.get().cloned(),
-            at: in_flight.iter().map(|entry| entry.footprint.at).fold(self.time.now(), Ord::max),
+            at,
             clock_offset: self.time.voters_offset(),
             free_bytes: memory.free_bytes().saturating_sub(added_bytes),
             ceiling: memory.effective_limits(),
@@ -209,6 +243,37 @@ impl Proposer<'_> {
             },
             number: last_round.map_or_else(|| self.replica.read().registry().rounds, |last| last + 1),
             in_flight,
+        }
+    }
+
+    fn serving(&self, now: Timestamp) -> Serving {
+        let lines = Arc::clone(&self.batcher.lines);
+        let generation = lines.lock().generation;
+        Serving { lines, roster: self.roster.clone(), generation, now, replica: Arc::clone(&self.replica) }
+    }
+
+    /// Ends all places of another term.
+    fn keep_lines(&mut self, term: Option<u64>) {
+        if std::mem::replace(&mut self.lines_term, term) != term {
+            self.batcher.lines.lock().clear();
+        }
+    }
+
+    /// Tells the queue what the lines of blocked clients need. Disks that lack space take no round for them.
+    fn attend_lines(&mut self, disks: Disks) {
+        self.keep_lines(self.batcher.term());
+        if disks != Disks::Open {
+            self.serving(self.time.now()).offer_all();
+        }
+        let mut lines = self.batcher.lines.lock();
+        let (is_due, has_freed) = (lines.is_due(), std::mem::take(&mut lines.has_freed));
+        drop(lines);
+        let Queue { batches, delayed, has_due_lines, .. } = &mut *self.batcher.queue.lock();
+        *has_due_lines = is_due && disks == Disks::Open;
+        if has_freed {
+            // The attempts of the oldest clients come first, and other pops last.
+            delayed.sort_by_key(|waiting| (waiting.batch.terms.turn.is_none(), waiting.batch.terms.turn));
+            delayed.drain(..).rev().for_each(|waiting| batches.push_front(waiting));
         }
     }
 
@@ -234,11 +299,12 @@ impl Proposer<'_> {
     }
 
     /// Puts the batches that a round has left before those that came meanwhile.
-    fn requeue(&self, batches: VecDeque<Waiting>) {
+    fn requeue(&self, batches: VecDeque<Waiting>, delayed: Vec<Waiting>) {
         let mut queue = self.batcher.queue.lock();
-        match queue.check(false) {
-            Ok(()) => batches.into_iter().rev().for_each(|waiting| queue.batches.push_front(waiting)),
-            Err(error) => batches.into_iter().for_each(|waiting| waiting.fail(error)),
+        batches.into_iter().rev().for_each(|waiting| queue.batches.push_front(waiting));
+        queue.delayed.extend(delayed);
+        if let Err(error) = queue.check(false) {
+            queue.refuse_batches(error);
         }
     }
 
@@ -254,10 +320,11 @@ impl Proposer<'_> {
                 wakeup.let_front_finish().await;
             }
             let disks = disks.state();
+            self.attend_lines(disks);
             // Apply judges the space of an overlapping round, and knows no ceiling. Its premises take space in the log.
             let may_overlap = !flight.is_idle()
                 && disks == Disks::Open
-                && !queue.lock().batches.is_empty()
+                && queue.lock().needs_round()
                 && self.batcher.memory.held_bytes().is_none()
                 && flight.is_open(ParcelKind::Part);
             // After the look at the queue, so that a waiting batch overlaps no entry whose reply its client has seen.

@@ -38,6 +38,10 @@ pub(super) fn is_seed(transaction: &Transaction) -> bool {
 pub(super) struct Queue {
     pub(super) packing: Packing<QueuedTransaction>,
     pub(super) batches: VecDeque<Waiting>,
+    /// The batches that wait for the end of an offer.
+    pub(super) delayed: Vec<Waiting>,
+    /// Whether blocked clients need a round.
+    pub(super) has_due_lines: bool,
     /// Parcels that may still go before the next round.
     turns: usize,
     /// An empty entry is wanted, to move time on or to carry touches.
@@ -66,6 +70,10 @@ impl Queue {
         }
     }
 
+    pub(super) fn needs_round(&self) -> bool {
+        !self.batches.is_empty() || self.has_due_lines
+    }
+
     /// Whether work waits that leaves room in its entry.
     pub(super) fn has_partial_work(&self) -> bool {
         self.packing.is_partial() || !self.batches.is_empty()
@@ -74,7 +82,11 @@ impl Queue {
     /// Answers everything that waits with an error.
     pub(super) fn refuse_all(&mut self, error: WriteError) {
         self.packing.take_all().into_iter().for_each(|queued| queued.caller.sender.send(Err(error)));
-        self.batches.drain(..).for_each(|waiting| waiting.fail(error));
+        self.refuse_batches(error);
+    }
+
+    pub(super) fn refuse_batches(&mut self, error: WriteError) {
+        self.batches.drain(..).chain(self.delayed.drain(..)).for_each(|waiting| waiting.fail(error));
     }
 
     /// Takes the content of the next entry, if one may be proposed now. `in_flight` is set if a round may overlap.
@@ -84,12 +96,12 @@ impl Queue {
         disks: Disks,
         in_flight: Option<Vec<Unapplied>>,
     ) -> Option<Next> {
-        let has_work = self.tick || !self.packing.is_empty() || !self.batches.is_empty();
+        let has_work = self.tick || !self.packing.is_empty() || self.needs_round();
         flight.set_awaited(has_work);
         let term = self.phase.term().filter(|_| has_work)?;
         // While a node frees space, writes stay in the queue, where their callers can withdraw them.
         let may_run = |waiting: &Waiting| disks != Disks::MakeRoom || waiting.is_read_only;
-        let is_round_due = self.batches.iter().any(may_run);
+        let is_round_due = self.has_due_lines || self.batches.iter().any(may_run);
         if (!is_round_due || self.turns > 0)
             && let Some((parcel, place)) = self.pack(flight, disks, term)
         {
@@ -251,6 +263,7 @@ mod tests {
             sender: oneshot::channel().0,
             budget: share().await,
             stages: None,
+            horizon: u64::MAX,
         });
     }
 

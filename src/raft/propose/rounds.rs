@@ -15,6 +15,8 @@
 //! * A round that has seen a key expire has an entry, which makes the expiry final.
 //! * The entry has the tag of each batch that has written, and its replies unless they are too long. Other batches may
 //!   simply run again.
+//! * Blocked clients are [served](super::serving) before the first batch and after each one. A parked attempt has shown its
+//!   client nothing, so its response needs neither an entry nor a barrier.
 //!
 //! A round with a script runs on the [script thread](super::script_thread).
 
@@ -28,18 +30,19 @@ use tokio::time::{Duration, Instant};
 
 use super::brief::is_brief;
 use super::script_thread::{Lost, ScriptThread};
+use super::serving::{self, Admission, Serving};
 use crate::commands::{
-    Batch, Call, Census, InfoSource, Leader, Pace, Replies, ScriptCalls, ScriptLimits, Stop, Tap, Terms,
-    Turns, Watchdog, evaluate,
+    Batch, Call, Census, InfoSource, Leader, Pace, Precedence, Replies, ScriptCalls, ScriptLimits, Status,
+    Stop, Tap, Terms, Watchdog, evaluate,
 };
 use crate::model::limits::MAX_ROUND_BYTES;
 use crate::model::{
-    Base, Ceiling, ClockOffset, Key, Level, Listing, LogRoom, Parameter, Principal, Round, Tag, Tags,
-    Timestamp, Touch, Victims, codec,
+    Base, Ceiling, ClockOffset, Key, Level, Listing, LogRoom, Mutation, Parameter, Principal, Round, Tag,
+    Tags, Timestamp, Touch, Victims, codec,
 };
 use crate::raft::apply::Replica;
 use crate::raft::peer::message::encode_replies;
-use crate::raft::proposal::{BudgetShare, Held, RoundSender};
+use crate::raft::proposal::{BudgetShare, Evaluated, Held, Lines, RoundReceiver, RoundSender};
 use crate::raft::{WriteError, run_long};
 use crate::store::{Forecaster, KeyScan, Store, Unapplied, View};
 use crate::telemetry::trace::Stages;
@@ -75,6 +78,8 @@ pub(super) struct Waiting {
     pub(super) sender: RoundSender,
     pub(super) budget: BudgetShare,
     pub(super) stages: Option<Box<Stages>>,
+    /// The number of the last offer that its pops wait for. Later ones could delay it for ever.
+    pub(super) horizon: u64,
 }
 
 /// The input of a round. It has no way to answer a caller, so the thread that runs it can be abandoned.
@@ -82,7 +87,7 @@ pub(super) struct Plan {
     pub(super) replica: Arc<Replica>,
     pub(super) census: Arc<Census>,
     pub(super) tap: Arc<Tap>,
-    pub(super) turns: Arc<Turns>,
+    pub(super) serving: Serving,
     pub(super) info: Option<InfoSource>,
     pub(super) at: Timestamp,
     pub(super) clock_offset: ClockOffset,
@@ -105,16 +110,40 @@ pub(super) struct Plan {
 /// The parts of a [`Waiting`] that its evaluation needs.
 struct Job {
     batch: Arc<Batch>,
+    tag: Option<Tag>,
     deadline: Instant,
     is_claimed: Arc<AtomicBool>,
+    horizon: u64,
+}
+
+/// The result of a [`Job`].
+enum Verdict {
+    /// With whether it has written.
+    Replied(Replies, bool),
+    Parked(Replies, RoundReceiver),
+    /// It runs again when an offer has ended, and then waits for those up to this number.
+    Delayed(u64),
+    Failed(WriteError),
+}
+
+/// The state of a round between two batches.
+struct Progress<'a> {
+    scripts: ScriptLimits,
+    watchdog: &'a Watchdog,
+    called: ScriptCalls,
+    /// The time from which it begins no further command.
+    end: Instant,
+    reply_bytes: Cell<usize>,
+    /// Whether replies wait for its end.
+    has_replies: Cell<bool>,
 }
 
 /// The result of a [`Plan`].
 #[derive(Default)]
 struct Outcome {
     round: Option<Round>,
-    /// For each of the first jobs: its replies, and whether it has written.
-    results: Vec<Result<(Replies, bool), WriteError>>,
+    /// One for each of the first jobs.
+    results: Vec<Verdict>,
     touches: Vec<Touch>,
 }
 
@@ -126,11 +155,25 @@ pub(super) struct Evaluation {
     pub(super) stages: Vec<Option<Box<Stages>>>,
     pub(super) touches: Vec<Touch>,
     pub(super) has_scripts: bool,
+    /// The batches that wait for the end of an offer.
+    pub(super) delayed: Vec<Waiting>,
 }
 
 impl Job {
     fn words(&self) -> usize {
         self.batch.requests.spans.len() + self.batch.requests.bytes.len() / WORD_BYTES
+    }
+}
+
+impl Progress<'_> {
+    /// Notes the replies to a batch. With `is_counted`, their size counts toward that of the round.
+    fn note(&self, replies: &Replies, is_counted: bool) {
+        self.has_replies.set(true);
+        self.reply_bytes.update(|bytes| bytes + if is_counted { replies.bytes.len() } else { 0 });
+    }
+
+    fn is_full(&self, view: &View<'_>) -> bool {
+        is_full(view) || self.reply_bytes.get() >= ROUND_LOG_BYTES
     }
 }
 
@@ -143,6 +186,8 @@ impl Waiting {
     fn job(&self) -> Job {
         Job {
             batch: Arc::clone(&self.batch),
+            tag: self.tag,
+            horizon: self.horizon,
             deadline: self.deadline,
             is_claimed: Arc::clone(&self.is_claimed),
         }
@@ -152,6 +197,7 @@ impl Waiting {
 /// Evaluates batches from the front of `waiting`, and leaves those that need the next round.
 pub(super) async fn run(plan: Plan, waiting: &mut VecDeque<Waiting>, scripts: &ScriptThread) -> Evaluation {
     waiting.retain(|waiting| !waiting.sender.is_closed());
+    let lines = Arc::clone(&plan.serving.lines);
     let jobs: Vec<_> = waiting.iter().map(Waiting::job).collect();
     let config = scripts.config.lock().with_millis(plan.replica.readings.parameter(Parameter::ScriptMillis));
     let is_short = jobs.iter().map(Job::words).sum::<usize>() <= LONG_ROUND_WORDS;
@@ -159,7 +205,7 @@ pub(super) async fn run(plan: Plan, waiting: &mut VecDeque<Waiting>, scripts: &S
     if calls.iter().flatten().flatten().all(|call| call.spec.scripting.is_none()) {
         let stays = is_short && plan.is_brief(&jobs, &calls);
         let work = || plan.evaluate((&jobs, &calls), (config, &Watchdog::default()), &AtomicUsize::new(0));
-        return settle(if stays { work() } else { run_long(work) }, waiting);
+        return settle(if stays { work() } else { run_long(work) }, waiting, &lines);
     }
     drop(calls);
     let current = Arc::<AtomicUsize>::default();
@@ -167,8 +213,11 @@ pub(super) async fn run(plan: Plan, waiting: &mut VecDeque<Waiting>, scripts: &S
     let work =
         move |watchdog: &Watchdog| plan.evaluate((&jobs, &look_up(&jobs)), (config, watchdog), &progress);
     match scripts.run(work).await {
-        Ok(outcome) => return Evaluation { has_scripts: true, ..settle(outcome, waiting) },
-        Err(Lost::Abandoned) => abandon(waiting, current.load(Ordering::Acquire), config),
+        Ok(outcome) => return Evaluation { has_scripts: true, ..settle(outcome, waiting, &lines) },
+        Err(Lost::Abandoned) => {
+            lines.lock().clear();
+            abandon(waiting, current.load(Ordering::Acquire), config);
+        }
         Err(Lost::NoThread) => {
             let (scripted, others): (VecDeque<_>, _) =
                 waiting.drain(..).partition(|next| next.batch.has_script());
@@ -176,7 +225,7 @@ pub(super) async fn run(plan: Plan, waiting: &mut VecDeque<Waiting>, scripts: &S
             *waiting = others;
         }
     }
-    settle(Outcome::default(), waiting)
+    settle(Outcome::default(), waiting, &lines)
 }
 
 fn look_up(jobs: &[Job]) -> Vec<Option<Vec<Call<'_>>>> {
@@ -184,26 +233,31 @@ fn look_up(jobs: &[Job]) -> Vec<Option<Vec<Call<'_>>>> {
 }
 
 /// Takes the batches that have a result out of `waiting`.
-fn settle(Outcome { round, results, touches }: Outcome, waiting: &mut VecDeque<Waiting>) -> Evaluation {
-    let (mut held, mut stages) = (Vec::with_capacity(results.len()), Vec::new());
+fn settle(
+    Outcome { round, results, touches }: Outcome,
+    waiting: &mut VecDeque<Waiting>,
+    lines: &Lines,
+) -> Evaluation {
+    let (mut held, mut stages, mut delayed) = (Vec::with_capacity(results.len()), Vec::new(), Vec::new());
     for (next, result) in waiting.drain(..results.len()).zip(results) {
         match result {
-            Ok((replies, has_written)) => {
-                held.push(Held {
-                    replies,
-                    has_written,
-                    tag: next.tag,
-                    deadline: next.deadline,
-                    sender: next.sender,
-                    budget: next.budget,
-                });
+            Verdict::Replied(replies, has_written) => {
+                let Waiting { tag, deadline, sender, budget, .. } = next;
+                held.push(Held { replies, has_written, tag, deadline, sender, budget: Some(budget) });
                 stages.extend(next.stages.map(Some));
             }
-            Err(error) => next.fail(error),
+            Verdict::Parked(replies, later) => {
+                // A caller that has gone away drops the way back, which ends its place.
+                _ = next.sender.send(Ok(Evaluated { replies, unconfirmed_term: None, later: Some(later) }));
+            }
+            Verdict::Delayed(horizon) => delayed.push(Waiting { horizon, ..next }),
+            Verdict::Failed(error) => next.fail(error),
         }
     }
+    // In front, because a worker's job is more urgent than the reply to its producer.
+    held.splice(..0, lines.lock().served.drain(..));
     debug_assert!(round.is_some() || !held.iter().any(|held| held.has_written), "a write has an entry");
-    Evaluation { round, held, stages, touches, has_scripts: false }
+    Evaluation { round, held, stages, touches, has_scripts: false, delayed }
 }
 
 /// Rejects the batch whose script is stuck. Those before it run again.
@@ -211,7 +265,7 @@ fn abandon(waiting: &mut VecDeque<Waiting>, stuck: usize, config: ScriptLimits) 
     waiting.iter().take(stuck).for_each(|earlier| earlier.is_claimed.store(false, Ordering::Release));
     if let Some(Waiting { batch, deadline, sender, budget, .. }) = waiting.remove(stuck) {
         let replies = Replies::rejected(&batch, &config.failure(Stop::Time));
-        Held { replies, has_written: false, tag: None, deadline, sender, budget }.release(None);
+        Held { replies, has_written: false, tag: None, deadline, sender, budget: Some(budget) }.release(None);
     }
 }
 
@@ -240,69 +294,119 @@ impl Plan {
         (scripts, watchdog): (ScriptLimits, &Watchdog),
         current: &AtomicUsize,
     ) -> Outcome {
-        let Plan { replica, census, tap, turns, info, at, free_bytes, in_flight, .. } = self;
+        let Plan { replica, at, in_flight, .. } = self;
         let source = |key: &Key| replica.store.read().fetch(key);
-        let list = |scan: &KeyScan| list_keys(&replica.store.read(), scan);
-        let copies = || replica.applied.lock().membership.voter_ids().count() / 2;
         let forecaster = |key: &Key| replica.store.read().forecast(key, in_flight, replica.now().max(*at));
         let store = replica.store.read();
         let mut view = store.round_view(*at, &source);
         let base = self.prepare(&mut view, &store, &forecaster);
         warm(&store, calls);
         drop(store);
-        let (end, mut results) = (Instant::now() + ROUND_TIME, Vec::with_capacity(jobs.len()));
-        let (mut reply_bytes, called) = (0, ScriptCalls::default());
+        let (called, reply_bytes, has_replies) = Default::default();
+        let end = Instant::now() + ROUND_TIME;
+        let progress = Progress { scripts, watchdog, called, end, reply_bytes, has_replies };
+        let mut results = Vec::with_capacity(jobs.len());
+        let mut is_served = self.serve(&mut view, 0, &progress);
         for (next, calls) in jobs.iter().zip(calls) {
-            let now = Instant::now();
-            let is_over = !results.is_empty()
-                && (is_full(&view)
-                    || now >= end
-                    || reply_bytes >= ROUND_LOG_BYTES
-                    || next.words() > LONG_ROUND_WORDS);
-            if is_over || !in_flight.is_empty() && !may_overlap(&next.batch.terms) {
+            let (now, mutations) = (Instant::now(), view.mutations().len());
+            let is_over = (!results.is_empty() || progress.has_replies.get())
+                && (progress.is_full(&view) || now >= end || next.words() > LONG_ROUND_WORDS);
+            if !is_served || is_over || !in_flight.is_empty() && !may_overlap(&next.batch.terms) {
                 break;
             }
             current.store(results.len(), Ordering::Release);
-            let Some(calls) = calls else {
-                results.push(Err(WriteError::Unavailable));
-                continue;
+            let verdict = match calls {
+                None => Verdict::Failed(WriteError::Unavailable),
+                Some(_) if now >= next.deadline || next.is_claimed.swap(true, Ordering::AcqRel) => {
+                    Verdict::Failed(WriteError::Overloaded)
+                }
+                Some(calls) => match self.run_job(&mut view, next, calls, &progress) {
+                    Some(verdict) => verdict,
+                    None => break,
+                },
             };
-            if now >= next.deadline || next.is_claimed.swap(true, Ordering::AcqRel) {
-                results.push(Err(WriteError::Overloaded));
-                continue;
-            }
-            let mut terms = next.batch.terms.clone();
-            terms.free_bytes = terms.free_bytes.min(*free_bytes);
-            terms.check_absences(0, |key, absence| replica.removals.has_left(key, absence.index));
-            view.act_as(replica.store.read().accounts().rights(&terms.principal, view.now()).permit());
-            let mutations = view.mutations().len();
-            let pace = pacer(calls, end, next.deadline);
-            let leader = Leader {
-                list: &list,
-                copies: &copies,
-                census,
-                tap,
-                turns,
-                watchdog,
-                scripts,
-                info: info.as_ref(),
-                called: &called,
-                deadline: next.deadline,
-                shares_round: results.iter().any(Result::is_ok),
-            };
-            let replies = evaluate(&mut view, Some(&leader), calls, &terms, &pace);
-            if replies.is_deferred() {
-                next.is_claimed.store(false, Ordering::Release);
-                break;
-            }
-            let has_written = view.mutations().len() > mutations;
-            // The reply of a script may exceed the memory that its client has set aside.
-            if has_written || replies.bytes.len() > terms.reply_bytes {
-                reply_bytes += replies.bytes.len();
-            }
-            results.push(Ok((replies, has_written)));
+            results.push(verdict);
+            is_served = self.serve(&mut view, mutations, &progress);
         }
-        Outcome { touches: view.take_touches(), round: self.round(&mut view, base), results }
+        let touches = view.take_touches();
+        Outcome { round: self.round(&mut view, base, progress.has_replies.get()), touches, results }
+    }
+
+    /// Evaluates a claimed batch. `None` if it needs the next round.
+    fn run_job(
+        &self,
+        view: &mut View<'_>,
+        job: &Job,
+        calls: &[Call<'_>],
+        progress: &Progress<'_>,
+    ) -> Option<Verdict> {
+        let (Job { batch, .. }, mutations) = (job, view.mutations().len());
+        let demands = batch.terms.turn.map(|_| serving::demands(calls)).unwrap_or_default();
+        let is_delayed = Cell::new(false);
+        let precedence =
+            |key: &Key, own: &[Mutation]| self.serving.precedes(key, own, job.horizon, &is_delayed);
+        let terms = self.terms(view, batch.terms.clone());
+        let mut replies = match self.serving.admit(view, &terms, &demands) {
+            Admission::Run => self.run_calls(view, (calls, &terms), (job.deadline, &precedence), progress),
+            Admission::Yield => Replies { has_yielded: true, ..Replies::null() },
+            Admission::Delay => {
+                is_delayed.set(true);
+                Replies { status: Status::Partial, ..Replies::default() }
+            }
+        };
+        if replies.is_deferred() {
+            job.is_claimed.store(false, Ordering::Release);
+            return is_delayed.get().then(|| Verdict::Delayed(job.horizon.min(self.serving.horizon())));
+        }
+        let has_written = view.mutations().len() > mutations;
+        if let Some(later) = self.serving.conclude((batch, job.tag), demands, &mut replies, has_written) {
+            return Some(Verdict::Parked(replies, later));
+        }
+        // The reply of a script may exceed the memory that its client has set aside.
+        progress.note(&replies, has_written || replies.bytes.len() > terms.reply_bytes);
+        Some(Verdict::Replied(replies, has_written))
+    }
+
+    /// As [`Serving::serve`].
+    fn serve(&self, view: &mut View<'_>, first_mutation: usize, progress: &Progress<'_>) -> bool {
+        let run = |view: &mut View<'_>, calls: &[Call<'_>], terms| {
+            let terms = self.terms(view, terms);
+            let replies = self.run_calls(view, (calls, &terms), (progress.end, &|_, _| false), progress);
+            progress.note(&replies, true);
+            replies
+        };
+        self.serving.serve(view, first_mutation, |view| progress.is_full(view), run)
+    }
+
+    /// Completes the terms of a batch, and gives the view its rights.
+    fn terms(&self, view: &mut View<'_>, mut terms: Terms) -> Terms {
+        terms.free_bytes = terms.free_bytes.min(self.free_bytes);
+        terms.check_absences(0, |key, absence| self.replica.removals.has_left(key, absence.index));
+        view.act_as(self.replica.store.read().accounts().rights(&terms.principal, view.now()).permit());
+        terms
+    }
+
+    fn run_calls(
+        &self,
+        view: &mut View<'_>,
+        (calls, terms): (&[Call<'_>], &Terms),
+        (deadline, precedence): (Instant, Precedence<'_>),
+        progress: &Progress<'_>,
+    ) -> Replies {
+        let leader = Leader {
+            list: &|scan: &KeyScan| list_keys(&self.replica.store.read(), scan),
+            copies: &|| self.replica.applied.lock().membership.voter_ids().count() / 2,
+            census: &self.census,
+            tap: &self.tap,
+            precedence,
+            watchdog: progress.watchdog,
+            scripts: progress.scripts,
+            info: self.info.as_ref(),
+            called: &progress.called,
+            deadline,
+            shares_round: progress.has_replies.get(),
+        };
+        evaluate(view, Some(&leader), calls, terms, &pacer(calls, progress.end, deadline))
     }
 
     /// Sets the limits of a new view. Returns its base, which counts unless it overlaps.
@@ -321,12 +425,12 @@ impl Plan {
     }
 
     /// The result of a view; `None` if it needs no entry.
-    fn round(&self, view: &mut View<'_>, base: Base) -> Option<Round> {
+    fn round(&self, view: &mut View<'_>, base: Base, has_replies: bool) -> Option<Round> {
         let premises = view.take_premises(self.number);
         let is_unconfirmed = |premises| !self.replica.store.read().confirms(premises, &self.in_flight);
         let needs_entry = !view.mutations().is_empty()
-            || view.passed_deadline().is_some()
-            || premises.as_ref().is_some_and(is_unconfirmed);
+            || has_replies
+                && (view.passed_deadline().is_some() || premises.as_ref().is_some_and(is_unconfirmed));
         needs_entry
             .then(|| Round { base: premises.map_or(base, Base::Premises), mutations: view.take_mutations() })
     }

@@ -16,7 +16,7 @@ impl ReadBarrier {
         evaluated: Evaluated,
         deadline: Instant,
     ) -> Result<Replies, WriteError> {
-        let Evaluated { replies, unconfirmed_term } = evaluated;
+        let Evaluated { replies, unconfirmed_term, .. } = evaluated;
         let Some(term) = unconfirmed_term else { return Ok(replies) };
         let batcher = &self.leader.batcher;
         // A barrier that ends in the same term shows that no other leader had written before the round.

@@ -1,13 +1,15 @@
 //! Blocking commands: BLPOP and its like, and reads of streams with BLOCK.
 //!
-//! The command runs in its non-blocking form whenever its waiter is due, until it has a reply other than null.
+//! The command runs in its non-blocking form whenever its waiter is due, until it has a reply other than null. The leader may
+//! park such an attempt, and run it again when elements arrive.
 //!
 //! Invariants:
 //!
 //! * No attempt starts for a client that has gone. An attempt with an unknown outcome is repeated only if the store
 //!   holds its elements, and so returns them.
 //! * Only the wait is ever interrupted, so a timeout hides no element that was popped.
-//! * A timeout ends the wait only after the command has found its keys without an element for it.
+//! * A timeout ends the wait only after the command has found its keys without an element for it. No quorum has confirmed that
+//!   for a parked attempt, so a last one follows.
 //! * Workers exit on error replies, but reconnect after a lost connection. So a missing leader is only a delay, and a
 //!   node that stops or has lost its quorum closes the connection.
 //! * A node that [hands its clients over](handover) ends each wait that has a timeout early, with null.
@@ -26,15 +28,12 @@ use tokio::time::{Duration, Instant, sleep, sleep_until};
 use super::outlet::Outlet;
 use super::{evaluate, handover};
 use crate::boxed::boxed;
-use crate::commands::{Call, Failure, Output, Protocol, Replies, Requests, Terms, Turn, Wait};
+use crate::commands::{Call, Failure, Output, Protocol, Replies, Requests, Terms, Wait};
 use crate::resp::session::{Session, Unblock};
-use crate::service::{Consistency, Error, Executed, Kv, Waiter};
+use crate::service::{Consistency, Error, Executed, Kv, Waiter, Woken};
 
-/// How often the first waiter of a line checks its keys, its rights and the quorum.
-const CHECK_INTERVAL: Duration = Duration::from_secs(1);
-
-/// The same for the waiters behind it. The node's patrol wakes them for every change but the expiry of a login.
-const DORMANT_CHECK_INTERVAL: Duration = Duration::from_secs(60);
+/// How often a waiter that is due looks for the end of CLIENT PAUSE.
+const PAUSE_CHECK_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The delay after an attempt that found no leader.
 const RETRY_DELAY: Duration = Duration::from_millis(50);
@@ -61,6 +60,8 @@ struct Blocked<'a> {
     waiter: Waiter<'a>,
     deadline: Option<Instant>,
     progress: Progress,
+    /// Whether it has found no element at some time.
+    has_waited: bool,
     /// Whether the client caches the reply.
     is_tracked: bool,
     poll_interval: Option<Duration>,
@@ -70,7 +71,7 @@ struct Blocked<'a> {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Progress {
     New,
-    /// Its attempts so far have failed or yielded, so its keys may have had elements all the time.
+    /// Its attempts so far have failed, yielded or been unparked, so its keys may have had elements all the time.
     Unanswered,
     /// It has found no element.
     Waiting,
@@ -81,6 +82,7 @@ enum Next {
     End(End),
     /// Wait for a change of the keys, at most for this time.
     Wait(Duration),
+    Again,
 }
 
 /// Runs a blocking command.
@@ -119,64 +121,34 @@ async fn repeat(
     output: &Output,
     outlet: &mut Outlet<'_>,
 ) -> Result<End, Failure> {
-    let (shared, stopping) = (Arc::clone(&session.shared), session.stopping.clone());
+    let shared = Arc::clone(&session.shared);
     let kv = shared.gate.kv()?;
     session.delivered_pop.take().into_iter().for_each(|id| kv.blocked.confirm_pop(id));
-    let mut lookout = kv.blocked.lookout();
     let mut blocked = Blocked::new(kv, session, call, wait, output.protocol);
-    blocked.catch_up(session).await?;
-    let (sender, mut unblocked) = oneshot::channel();
-    let (mut sender, mut stopped) = (Some(sender), pin!(stopping.begun()));
-    loop {
-        let mut delay = None;
-        if blocked.is_due() && shared.pause.left(|| call.spec.writes()).is_none() {
-            let has_waited = sender.is_none();
-            if has_waited && outlet.has_gone() || outlet.has_given_up(Instant::now()) {
-                break;
-            }
-            match blocked.attend(session, outlet).await? {
-                Next::End(end) => return Ok(end),
-                Next::Wait(time) => delay = Some(time),
-            }
-        }
-        match blocked.check_rights(session).await {
-            Err(Error::Forbidden) => return Err(Failure::NO_ACCESS),
-            Err(_) => break,
-            Ok(()) => {}
-        }
-        let delay = delay.unwrap_or_else(|| blocked.check_interval());
-        let delay = blocked.poll_interval.map_or(delay, |interval| interval.min(delay));
-        if let Some(sender) = sender.take() {
-            *session.client.unblock.lock() = Some(sender);
-        }
-        if outlet.send_pushes(session, &mut Output::new(output.protocol)).await.is_err() {
-            break;
-        }
-        let _blocked = kv.blocked.count_blocked();
-        let is_waiting = blocked.progress == Progress::Waiting;
-        let deadline = blocked.deadline.filter(|_| is_waiting || !blocked.is_late());
-        let may_end_early = is_waiting && deadline.is_some();
-        tokio::select! {
-            biased;
-            () = outlet.closed() => break,
-            reason = &mut unblocked => match reason {
-                Ok(Unblock::Error) => return Err(UNBLOCKED),
-                Ok(Unblock::Close) => break,
-                _ => return Ok(End::Timeout),
-            },
-            () = expiry(deadline) => if is_waiting { return Ok(End::Timeout) },
-            () = &mut stopped => match may_end_early && handover::is_due(session) {
-                true => return Ok(End::Timeout),
-                false => break,
-            },
-            () = handover::due(session), if may_end_early => return Ok(End::Timeout),
-            () = blocked.waiter.changed() => {}
-            () = poll_fn(|context| session.client.mailbox.poll(context)) => {}
-            () = lookout.changed() => if kv.failover.check_quorum().is_err() { break },
-            () = sleep(delay) => if kv.failover.check_quorum().is_err() { break },
-        }
+    let end = blocked.wait(session, outlet).await;
+    if matches!(end, Ok(End::Reply(_))) {
+        return end;
     }
-    Ok(End::Close)
+    // The leader may have served the client meanwhile.
+    let woken = boxed(blocked.waiter.leave()).await;
+    deliver(woken, session, outlet).map_or(end, Ok)
+}
+
+/// The end of a wait whose attempt the leader has run, or may have.
+fn deliver(woken: Woken, session: &mut Session, outlet: &mut Outlet<'_>) -> Option<End> {
+    match woken {
+        Woken::Served(replies, pop) => {
+            session.open_pop = pop;
+            Some(if has_lost_pop(session, outlet) { End::Close } else { End::Reply(replies) })
+        }
+        Woken::Lost => Some(End::Close),
+        Woken::Changed => None,
+    }
+}
+
+/// Drops the held pop of a client that has gone, which returns its elements.
+fn has_lost_pop(session: &mut Session, outlet: &mut Outlet<'_>) -> bool {
+    session.open_pop.take_if(|_| outlet.closed().now_or_never().is_some()).is_some()
 }
 
 impl<'a> Blocked<'a> {
@@ -187,27 +159,109 @@ impl<'a> Blocked<'a> {
             kv,
             call,
             protocol,
-            waiter: kv.blocked.waiter(wait.demands, session.client.id, wait.timeout),
             deadline: wait.timeout.and_then(|timeout| Instant::now().checked_add(timeout)),
-            progress: Progress::New,
-            is_tracked: session.track(&call),
             poll_interval: wait.poll_interval,
+            waiter: Waiter::new(&kv.blocked, wait, call.spec.writes()),
+            progress: Progress::New,
+            has_waited: false,
+            is_tracked: session.track(&call),
             last_attempt: None,
         }
     }
 
-    /// Lets this node apply every push that the earlier waiters of the keys may take.
-    async fn catch_up(&mut self, session: &Session) -> Result<(), Error> {
-        if !self.waiter.has_predecessors() {
-            return Ok(());
+    /// Makes attempts, and waits between them. An attempt may still be parked at the end.
+    async fn wait(&mut self, session: &mut Session, outlet: &mut Outlet<'_>) -> Result<End, Failure> {
+        let (kv, stopping) = (self.kv, session.stopping.clone());
+        let mut lookout = kv.blocked.lookout();
+        let (sender, mut unblocked) = oneshot::channel();
+        let (mut sender, mut stopped) = (Some(sender), pin!(stopping.begun()));
+        loop {
+            let delay =
+                match self.step(session, outlet, sender.is_none() || self.last_attempt.is_some()).await? {
+                    Next::End(end) => return Ok(end),
+                    Next::Wait(delay) => self.poll_interval.map_or(delay, |interval| interval.min(delay)),
+                    Next::Again => continue,
+                };
+            match self.check_rights(session).await {
+                Err(Error::Forbidden) => return Err(Failure::NO_ACCESS),
+                Err(_) => break,
+                Ok(()) => {}
+            }
+            if let Some(sender) = sender.take() {
+                *session.client.unblock.lock() = Some(sender);
+            }
+            if outlet.send_pushes(session, &mut Output::new(self.protocol)).await.is_err() {
+                break;
+            }
+            let _blocked = kv.blocked.count_blocked();
+            let is_waiting = self.progress == Progress::Waiting;
+            let deadline = self.deadline.filter(|_| is_waiting || !self.is_late());
+            let may_end_early = is_waiting && deadline.is_some();
+            let was_parked = self.waiter.is_parked();
+            let woken = tokio::select! {
+                biased;
+                () = outlet.closed() => break,
+                reason = &mut unblocked => match reason {
+                    Ok(Unblock::Error) => return Err(UNBLOCKED),
+                    Ok(Unblock::Close) => break,
+                    _ => return Ok(End::Timeout),
+                },
+                () = expiry(deadline) => match is_waiting && (!was_parked || self.is_paused(session)) {
+                    true => return Ok(End::Timeout),
+                    false => boxed(self.waiter.unpark()).await,
+                },
+                () = &mut stopped => match may_end_early && handover::is_due(session) {
+                    true => return Ok(End::Timeout),
+                    false => break,
+                },
+                () = handover::due(session), if may_end_early => return Ok(End::Timeout),
+                woken = self.waiter.woken() => woken,
+                () = poll_fn(|context| session.client.mailbox.poll(context)) => continue,
+                () = lookout.changed() => if kv.failover.check_quorum().is_err() { break } else { continue },
+                () = sleep(delay) => if kv.failover.check_quorum().is_err() { break } else { continue },
+            };
+            if let Some(end) = deliver(woken, session, outlet) {
+                return Ok(end);
+            }
+            if was_parked {
+                self.progress = Progress::Unanswered;
+            }
         }
-        let principal = session.principal();
-        let barrier = pin!(self.kv.access.settle(&principal, Consistency::Linearizable));
-        match self.kv.failover.read_with_quorum(Instant::now(), Consistency::Linearizable, barrier).await {
-            Err(error) if self.kv.failover.is_outage(&error) => self.progress = Progress::Unanswered,
-            other => other?,
+        Ok(End::Close)
+    }
+
+    /// Makes an attempt if one is due.
+    async fn step(
+        &mut self,
+        session: &mut Session,
+        outlet: &mut Outlet<'_>,
+        has_slept: bool,
+    ) -> Result<Next, Error> {
+        if self.waiter.has_moved() {
+            let woken = boxed(self.waiter.leave()).await;
+            if let Some(end) = deliver(woken, session, outlet) {
+                return Ok(Next::End(end));
+            }
+            self.waiter.find_shards();
+            self.progress = Progress::Unanswered;
         }
-        Ok(())
+        if !self.is_due() {
+            return Ok(Next::Wait(self.kv.blocked.check_interval()));
+        }
+        if self.is_paused(session) {
+            return Ok(Next::Wait(PAUSE_CHECK_INTERVAL));
+        }
+        if has_slept && outlet.has_gone() || outlet.has_given_up(Instant::now()) {
+            return Ok(Next::End(End::Close));
+        }
+        let liveness = session.begin_command(Instant::now());
+        liveness.set_needs_reply(true);
+        let next = outlet.attend(liveness, pin!(self.attempt(session))).await?;
+        Ok(if has_lost_pop(session, outlet) { Next::End(End::Close) } else { next })
+    }
+
+    fn is_paused(&self, session: &Session) -> bool {
+        session.shared.pause.left(|| self.call.spec.writes()).is_some()
     }
 
     /// Checks that the client may still use its keys.
@@ -222,11 +276,6 @@ impl<'a> Blocked<'a> {
         check()
     }
 
-    fn check_interval(&self) -> Duration {
-        let is_dormant = self.progress == Progress::Waiting && self.waiter.is_dormant();
-        if is_dormant { DORMANT_CHECK_INTERVAL } else { CHECK_INTERVAL }
-    }
-
     fn is_late(&self) -> bool {
         self.deadline.is_some_and(|deadline| Instant::now() >= deadline)
     }
@@ -236,25 +285,16 @@ impl<'a> Blocked<'a> {
         self.progress == Progress::Unanswered && self.is_late()
     }
 
-    /// Whether the command should run now. Otherwise it takes its place in the lines.
+    /// Whether the command should run now.
     fn is_due(&mut self) -> bool {
         let must_poll = self
             .poll_interval
             .is_some_and(|interval| self.last_attempt.is_none_or(|last| last.elapsed() >= interval));
-        if self.waiter.is_due() || self.is_last_attempt() || must_poll {
-            return true;
-        }
-        self.waiter.park();
-        if self.progress == Progress::New {
-            self.progress = Progress::Waiting;
-        }
-        false
+        self.waiter.is_due() || self.is_last_attempt() || must_poll
     }
 
     /// Runs the command once, or once for each key if they belong to several shards.
-    async fn try_keys(&mut self, session: &mut Session) -> Result<Replies, Error> {
-        let turn = self.waiter.begin_attempt();
-        let turn = (self.call.spec.writes() && !self.is_last_attempt()).then_some(turn);
+    async fn try_keys(&mut self, session: &mut Session, is_last: bool) -> Result<Replies, Error> {
         let (Call { spec, request }, mut has_yielded) = (self.call, false);
         let parts = self.kv.blocked.divide_pop(&self.call);
         let mut calls = Vec::new();
@@ -263,34 +303,39 @@ impl<'a> Blocked<'a> {
         }
         let last = calls.pop().unwrap_or(self.call);
         for call in calls {
-            let replies = self.try_call(session, call, turn).await?;
+            let replies = self.try_call(session, call, (is_last, false)).await?;
             if !replies.is_null() {
                 return Ok(replies);
             }
             has_yielded |= replies.has_yielded;
         }
-        let mut replies = self.try_call(session, last, turn).await?;
+        let mut replies = self.try_call(session, last, (is_last, parts.is_empty())).await?;
         replies.has_yielded |= has_yielded && replies.is_null();
         Ok(replies)
     }
 
     async fn try_call(
-        &self,
+        &mut self,
         session: &mut Session,
         call: Call<'_>,
-        turn: Option<Turn>,
+        (is_last, is_whole): (bool, bool),
     ) -> Result<Replies, Error> {
         // The invalidation for the change that has ended the wait may have left already.
         if self.is_tracked {
             session.listening.iter().for_each(|own| own.listener.track(call.key_names()));
         }
-        let pop = self.kv.blocked.begin_pop(&call);
-        let terms =
-            Terms { turn, pop_id: pop.as_ref().map(|pop| pop.id), ..evaluate::terms(session, self.protocol) };
+        let mut pop = self.kv.blocked.begin_pop(&call);
+        let mut terms =
+            Terms { pop_id: pop.as_ref().map(|pop| pop.id), ..evaluate::terms(session, self.protocol) };
+        session.requester.seat = self.waiter.begin_attempt(&mut terms, is_last, is_whole);
         let result =
             boxed(evaluate::pipeline_with(session, &[call], terms)).await.map(Executed::into_replies);
+        let seat = session.requester.seat.take();
+        if let Ok(replies) = &result {
+            self.waiter.end_attempt(replies, is_last, seat, &mut pop);
+        }
         match (pop, result) {
-            (Some(pop), Ok(replies)) if !replies.is_null() => {
+            (Some(pop), Ok(replies)) if replies.len() > 0 && !replies.is_null() => {
                 session.open_pop = Some(pop);
                 Ok(replies)
             }
@@ -306,35 +351,27 @@ impl<'a> Blocked<'a> {
         }
     }
 
-    /// Makes an attempt for as long as the client waits.
-    async fn attend(&mut self, session: &mut Session, outlet: &mut Outlet<'_>) -> Result<Next, Error> {
-        let liveness = session.begin_command(Instant::now());
-        liveness.set_needs_reply(true);
-        let next = outlet.attend(liveness, pin!(self.attempt(session))).await?;
-        // Dropping the pop of a client that has gone returns its elements.
-        let lost = session.open_pop.take_if(|_| outlet.closed().now_or_never().is_some());
-        Ok(if lost.is_some() { Next::End(End::Close) } else { next })
-    }
-
     async fn attempt(&mut self, session: &mut Session) -> Result<Next, Error> {
         self.last_attempt = Some(Instant::now());
-        let result = self.try_keys(session).await;
-        let delay = match result {
-            Ok(replies) if replies.has_yielded => {
-                self.waiter.note_yield();
-                YIELD_DELAY
-            }
+        let is_last = self.is_last_attempt();
+        let delay = match self.try_keys(session, is_last).await {
+            // The leader's call has overtaken its response.
+            Ok(replies) if replies.len() == 0 => return Ok(Next::Again),
+            Ok(replies) if replies.has_yielded => YIELD_DELAY,
             Ok(replies) if replies.is_null() => {
-                self.waiter.park();
-                self.progress = Progress::Waiting;
-                CHECK_INTERVAL
+                (self.progress, self.has_waited) = (Progress::Waiting, true);
+                if is_last || !replies.is_parked && self.is_late() {
+                    return Ok(Next::End(End::Timeout));
+                }
+                self.waiter.rest();
+                self.kv.blocked.check_interval()
             }
             Ok(replies) => return Ok(Next::End(End::Reply(replies.into()))),
             Err(error) if self.must_close(&error, session) => return Ok(Next::End(End::Close)),
 
             // The outcome stays unknown only if the failover has not ended in time.
             Err(Error::UnknownOutcome) => return Ok(Next::End(End::Close)),
-            Err(Error::Overloaded) if self.progress == Progress::Waiting => RETRY_DELAY,
+            Err(Error::Overloaded) if self.has_waited => RETRY_DELAY,
             Err(Error::NoLeader | Error::Misrouted) => RETRY_DELAY,
             Err(error) => return Err(error),
         };

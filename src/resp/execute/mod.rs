@@ -8,7 +8,6 @@ mod handover;
 mod input;
 mod outlet;
 mod pipeline;
-mod precedence;
 mod presence;
 mod queued;
 mod retries;

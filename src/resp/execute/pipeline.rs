@@ -11,7 +11,6 @@ use tokio::time::{Duration, Instant, sleep};
 use super::batch::{self, Batch, Rest};
 use super::blocking::{self, End};
 use super::outlet::Outlet;
-use super::precedence::{self, Precedence};
 use super::sink::{Allowed, Sink};
 use super::{exec_reply, handover, retries, subscriptions, sync, transaction};
 use crate::boxed::boxed;
@@ -38,7 +37,6 @@ pub(crate) async fn execute(
     let mut typed = has_renames.then(|| requests.iter());
     let requests = restored.as_deref().unwrap_or(requests);
     let mut batch = Batch::new(requests.iter().size_hint().0);
-    let mut precedence = Precedence::default();
     let mut has_written = false;
     let mut last = None;
     let is_monitored = control::is_monitored(session);
@@ -54,10 +52,6 @@ pub(crate) async fn execute(
         if let Ok(call @ Call { spec, .. }) = &found {
             if subscriptions::affect(session, spec) || has_written && session.tracking().is_some() {
                 boxed(keep_order_of_pushes(session, spec)).await;
-            }
-            if session.queue.is_none() && precedence.must_yield(session, call) {
-                batch.finish_early(session, output, outlet).await?;
-                boxed(precedence::yield_to_waiters(session, &[*call])).await;
             }
             has_written |= spec.may_write() || spec.control == Some(Control::Exec);
             if is_monitored {

@@ -12,7 +12,6 @@ use tokio::time::Instant;
 
 use super::evaluate;
 use super::exec_reply::{discarded, rejection};
-use super::precedence::yield_to_waiters;
 use super::queued::Queued;
 use crate::boxed::boxed;
 use crate::commands::{Call, Control, Failure, Output, Request, Spec, Status, Terms};
@@ -219,7 +218,6 @@ async fn run(
         // The commands on keys would run without their database or their login.
         return Err(ABORTED);
     }
-    yield_to_waiters(session, &queued.on_keys).await;
     let begun = Instant::now();
     let mut terms = Terms {
         is_atomic: true,

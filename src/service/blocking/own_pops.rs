@@ -45,6 +45,7 @@ pub(crate) enum Fate {
 pub(crate) struct OpenPop {
     pops: Arc<OwnPops>,
     pub(crate) id: PopId,
+    slot: HashSlot,
 }
 
 impl OpenPop {
@@ -55,7 +56,18 @@ impl OpenPop {
 
     /// Call it if the attempt has certainly removed nothing.
     pub(crate) fn cancel(self) {
+        self.suspend();
+    }
+
+    /// Reports nothing for it while its attempt is parked.
+    pub(super) fn suspend(&self) {
         self.pops.table.lock().pops.remove(&self.id);
+    }
+
+    /// Call it once that attempt may have run.
+    pub(super) fn resume(self) -> OpenPop {
+        self.pops.table.lock().pops.insert(self.id, (self.slot, Fate::Open(Instant::now())));
+        self
     }
 
     fn end(&self, fate: Fate) {
@@ -80,7 +92,7 @@ impl OwnPops {
         table.last_sequence += 1;
         let id = PopId { node, boot, sequence: table.last_sequence };
         table.pops.insert(id, (slot, Fate::Open(Instant::now())));
-        OpenPop { pops: Arc::clone(self), id }
+        OpenPop { pops: Arc::clone(self), id, slot }
     }
 
     /// Confirms a delivered pop at once.

@@ -18,14 +18,12 @@ use std::sync::Arc;
 
 use tokio::time::{Duration, Instant, sleep};
 
+use super::clients::{BlockedClients, send};
 use super::own_pops::{Fate, MAX_REPORTED, OpenPop};
-use super::waiter::BlockedClients;
 use crate::boxed::join_all;
 use crate::clock::ticks;
-use crate::commands::{Batch, Call, Terms};
+use crate::commands::{Call, Terms};
 use crate::model::{HeldPop, PopId, Principal, Receipts, Shard};
-use crate::raft::Consistency;
-use crate::service::context::Context;
 use crate::service::error::Error;
 
 /// The leader returns a pop that its node has neither confirmed nor renewed for this long.
@@ -165,15 +163,7 @@ impl BlockedClients {
     async fn send_receipts(&self, shard: Option<&Shard>, receipts: Receipts) -> Result<(), Error> {
         let terms =
             Terms { principal: Principal::Node, receipts: Some(Arc::new(receipts)), ..Terms::default() };
-        let batch = Batch::new(&[], terms);
-        let context = Context::of_node(Instant::now() + REPORT_TIMEOUT);
-        match shard {
-            Some(shard) => {
-                self.shards.execute(&context, shard, &batch, true, Consistency::Linearizable).await?
-            }
-            None => self.node.writes().evaluate(batch, &context.write_options()).await?,
-        };
-        Ok(())
+        send(&self.node, &self.shards, shard, terms, REPORT_TIMEOUT).await.map(drop)
     }
 
     /// Node ids repeat in other shards, so the number includes the random id of the cluster.

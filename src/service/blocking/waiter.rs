@@ -1,219 +1,259 @@
-//! [`Waiter`]: a blocked client, whose keys may belong to any shards.
+//! [`Waiter`]: a blocked client between its attempts.
 //!
-//! A shard only reports that a key has changed. The client's own node then runs the command, so no pop starts for a
-//! client that has gone.
+//! The leader of its shard parks an attempt that finds nothing, and later serves or calls it. Without that, the client watches
+//! its keys, and makes a new attempt after each change.
+//!
+//! Invariants:
+//!
+//! * An attempt that this node has parked is withdrawn, or its outcome is awaited. So no timeout hides its pop.
+//! * Another node serves only a held pop. If the client does not wait for that outcome, the pop is returned.
 
 use std::future::pending;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::watch;
-use tokio::time::{Instant, sleep};
+use futures_util::FutureExt;
+use tokio::runtime::Handle;
+use tokio::time::timeout;
 
-use super::own_pops::OwnPops;
-use super::patrol::{Conditions, Patrol};
-use crate::commands::{Call, Crossing, Requests, Terms, Turn};
-use crate::model::{Demand, Key, Placement, Principal, Timestamp};
-use crate::raft::{self, Node};
-use crate::service::failover::Failover;
-use crate::service::pubsub::{Hub, Place};
-use crate::service::shards::Shards;
-use crate::service::watch::Subscriptions;
+use super::clients::{BlockedClients, send};
+use super::own_pops::OpenPop;
+use crate::boxed::boxed;
+use crate::commands::{Parking, Replies, Terms, Turn, Wait};
+use crate::model::{Demand, Key, Principal, Shard};
+use crate::raft::{Parked, Sleeper, Unparked};
+use crate::service::context::Seat;
 
-/// A waiter that sees others take the elements makes an attempt this often, because the leader may not know of it.
-const REMINDER_INTERVAL: Duration = Duration::from_millis(100);
+/// After this time, the leader has to find out by itself that a client has left.
+const LEAVE_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// How long a pop waits for blocked clients, which may be paused or slow, and how often it looks at them.
-const SERVE_TIME: Duration = Duration::from_secs(1);
-const SERVE_INTERVAL: Duration = Duration::from_millis(1);
-
-/// A place in the lines of some keys.
 pub(crate) struct Waiter<'a> {
     clients: &'a BlockedClients,
     demands: Vec<(Key, Demand)>,
-    /// Its places for the keys of this shard, and for those of others.
-    here: Option<raft::Waiter>,
-    elsewhere: Option<Place>,
-    /// The layout of the map by which it has taken them.
-    layout: u64,
     turn: Turn,
-    last_attempt: Instant,
+    /// Whether it takes elements away, and whether time alone can give it some.
+    competes: bool,
+    polls: bool,
+    /// The layout of the map by which it has found `shards`.
+    layout: u64,
+    /// The owners of its keys. `None` stands for this node's shard.
+    shards: Vec<Option<Shard>>,
+    /// Whether their leaders may have a place for it.
+    has_place: bool,
+    parked: Option<Parked>,
+    /// The pop of its last parked attempt, until the outcome of that is known.
+    pop: Option<OpenPop>,
+    /// Set while it watches the keys of this shard, and those of others.
+    here: Option<Sleeper>,
+    elsewhere: Option<Sleeper>,
+    has_attempted: bool,
 }
 
-/// A blocked client's link to the patrol of its node.
-pub(crate) struct Lookout<'a> {
-    clients: &'a BlockedClients,
-    seen: watch::Receiver<Conditions>,
+/// The reason why a waiter wakes.
+pub(crate) enum Woken {
+    /// The leader has run its attempt.
+    Served(Box<Replies>, Option<OpenPop>),
+    /// The leader may have run it, and no store holds the elements.
+    Lost,
+    /// It may be [due](Waiter::is_due).
+    Changed,
 }
 
-impl Lookout<'_> {
-    /// Waits until the accounts, the shard map or the quorum change. Misses no change since its creation. Cancel safe.
-    pub(crate) async fn changed(&mut self) {
-        let clients = self.clients;
-        let check = || Conditions {
-            accounts: clients.node.known_accounts(|accounts, _| accounts.totals()),
-            map: clients.shards.known().map(|map| map.version()),
-            is_cut_off: clients.failover.check_quorum().is_err(),
+impl<'a> Waiter<'a> {
+    /// `competes` tells whether its command takes elements away.
+    pub(crate) fn new(clients: &'a BlockedClients, wait: Wait, competes: bool) -> Waiter<'a> {
+        let mut waiter = Waiter {
+            clients,
+            demands: wait.demands,
+            turn: clients.node.waiters().next_turn(wait.timeout),
+            competes,
+            polls: wait.poll_interval.is_some(),
+            layout: 0,
+            shards: Vec::new(),
+            has_place: false,
+            parked: None,
+            pop: None,
+            here: None,
+            elsewhere: None,
+            has_attempted: false,
         };
-        clients.patrol.changed(&mut self.seen, check).await;
-    }
-}
-
-/// The clients of this node that wait for elements.
-pub(crate) struct BlockedClients {
-    pub(in crate::service) node: Node,
-    pub(in crate::service) failover: Arc<Failover>,
-    pub(in crate::service) shards: Arc<Shards>,
-    pub(in crate::service) hub: Arc<Hub>,
-    pub(in crate::service) subscriptions: Arc<Subscriptions>,
-    pub(in crate::service) own_pops: Arc<OwnPops>,
-    pub(in crate::service) patrol: Patrol,
-    /// Each blocked client holds a clone.
-    pub(in crate::service) count: Arc<()>,
-}
-
-impl BlockedClients {
-    pub(crate) fn lookout(&self) -> Lookout<'_> {
-        Lookout { clients: self, seen: self.patrol.subscribe() }
-    }
-
-    /// Lines `client` up for elements of these keys, behind the clients that already wait for them.
-    pub(crate) fn waiter(
-        &self,
-        demands: Vec<(Key, Demand)>,
-        client: u64,
-        timeout: Option<Duration>,
-    ) -> Waiter<'_> {
-        let since = self.node.waiters().arrival();
-        let timeout_ms = timeout.map_or(u64::MAX, |timeout| timeout.as_millis() as u64);
-        let until = Timestamp(since.0.saturating_add(timeout_ms));
-        let turn = Turn { since, boot: self.node.boot_id(), client, until };
-        let (layout, last_attempt) = (self.shards.layout(), Instant::now());
-        let mut waiter =
-            Waiter { clients: self, demands, here: None, elsewhere: None, layout, turn, last_attempt };
-        waiter.line_up();
+        waiter.find_shards();
         waiter
     }
 
-    /// Whether clients of this node wait for a list or a sorted set with this key.
-    pub(crate) fn has_waiters(&self, key: &Key) -> bool {
-        self.node.waiters().has_waiters(key) || self.node.is_sharded() && self.hub.has_waiters(key)
+    /// Whether its keys may belong to other shards now. It then has to [leave](Waiter::leave), and to find them again.
+    pub(crate) fn has_moved(&self) -> bool {
+        self.layout != self.clients.shards.layout()
     }
 
-    /// Waits until those clients have taken the elements that the keys have now, at most for [`SERVE_TIME`].
-    pub(crate) async fn serve_waiters(&self, principal: &Principal, keys: &[Key]) {
-        // The command that follows reports the error.
-        if self.subscriptions.prepare_listening(principal).await.is_err() {
-            return;
+    /// Finds the owners of its keys, and watches the keys unless it can be parked. It is due afterwards.
+    pub(crate) fn find_shards(&mut self) {
+        let BlockedClients { node, shards, hub, .. } = self.clients;
+        (self.layout, self.has_attempted) = (shards.layout(), false);
+        (self.shards, self.here, self.elsewhere) = (vec![None], None, None);
+        let mut here = &self.demands[..];
+        let divided: (Vec<_>, Vec<_>);
+        if let Some(map) = node.is_sharded().then(|| shards.known()).flatten() {
+            divided = here.iter().cloned().partition(|(key, _)| shards.is_own(map.owner_of(key)));
+            here = &divided.0;
+            self.shards.truncate(here.len());
+            for owner in divided.1.iter().map(|(key, _)| map.owner_of(key)) {
+                if !self.shards.iter().flatten().any(|known| known.id == owner.id) {
+                    self.shards.push(Some(owner.clone()));
+                }
+            }
+            self.elsewhere =
+                (!divided.1.is_empty()).then(|| hub.wait_elsewhere(&map, &divided.1, self.turn.serial));
         }
-        let end = Instant::now() + SERVE_TIME;
-        let is_due = |key| self.node.waiters().has_due_waiters(key) || self.hub.has_due_waiters(key);
-        while keys.iter().any(is_due) && Instant::now() < end {
-            sleep(SERVE_INTERVAL).await;
+        if !here.is_empty() && !self.may_park() {
+            self.here = Some(node.waiters().watch(here, self.turn.serial));
         }
     }
 
-    /// A blocking pop for each of its keys, in their order, if a `split` rule lets them belong to several shards.
-    pub(crate) fn divide_pop(&self, call @ Call { spec, request }: &Call<'_>) -> Vec<Requests> {
-        let Some(keys) =
-            spec.declared_keys().next().filter(|_| spec.is_blocking_pop() && self.shards.is_split())
-        else {
-            return Vec::new();
-        };
-        let rules = self.shards.rules();
-        let is_split =
-            call.placed_keys().all(|(database, key)| rules.placement(database, key) == Placement::Split);
-        if !is_split || Crossing::of(&rules, &[*call], &Terms::default()).is_none() {
-            return Vec::new();
-        }
-        let positions: Vec<_> = keys.positions(request).collect();
-        let (first, end) = (keys.first as usize, positions[positions.len() - 1] + 1);
-        // BLMPOP and BZMPOP have the number of their keys before them.
-        let before: Vec<_> =
-            request.words(0).take(first).chain(keys.last.is_none().then_some(&b"1"[..])).collect();
-        let part =
-            |at| Vec::from_iter(before.iter().copied().chain([request.word(at)]).chain(request.words(end)));
-        positions.into_iter().map(|at| Requests::of(&part(at))).collect()
+    fn may_park(&self) -> bool {
+        self.competes && !self.polls && self.elsewhere.is_none()
     }
 
-    /// Counts a client as blocked while the result lives.
-    pub(crate) fn count_blocked(&self) -> impl Send + use<> {
-        Arc::clone(&self.count)
-    }
-}
-
-impl Waiter<'_> {
-    fn line_up(&mut self) {
-        let (clients, since) = (self.clients, self.turn.since);
-        let map = clients.node.is_sharded().then(|| clients.shards.known()).flatten();
-        let is_here = |(key, _): &(Key, Demand)| {
-            map.as_ref().is_none_or(|map| clients.shards.is_own(map.owner_of(key)))
-        };
-        let (here, elsewhere): (Vec<_>, Vec<_>) = self.demands.iter().cloned().partition(is_here);
-        self.here =
-            (!here.is_empty() || elsewhere.is_empty()).then(|| clients.node.waiters().waiter(here, since));
-        self.elsewhere = map
-            .filter(|_| !elsewhere.is_empty())
-            .map(|map| clients.hub.wait_elsewhere(&map, &elsewhere, since));
+    pub(crate) fn is_parked(&self) -> bool {
+        self.parked.is_some()
     }
 
-    /// Whether earlier clients wait in this node for one of its keys of this shard.
-    pub(crate) fn has_predecessors(&self) -> bool {
-        self.here.as_ref().is_some_and(raft::Waiter::has_predecessors)
-    }
-
-    /// Whether its command should run now. It follows its keys to another shard.
+    /// Whether its command should run now.
     pub(crate) fn is_due(&mut self) -> bool {
-        let layout = self.clients.shards.layout();
-        if std::mem::replace(&mut self.layout, layout) != layout {
-            self.line_up();
+        if self.here.is_none() && self.elsewhere.is_none() {
+            return !self.is_parked();
         }
-        let is_due_elsewhere = self.elsewhere.as_mut().is_some_and(Place::is_due);
-        let is_due_here = self.here.as_ref().is_some_and(|waiter| {
-            let saw_change = waiter.take_change();
-            waiter.is_due() || saw_change && self.needs_reminder()
-        });
+        let is_due_elsewhere = self.elsewhere.as_mut().is_some_and(Sleeper::is_due);
+        if !self.here.as_mut().is_some_and(Sleeper::is_due) {
+            return is_due_elsewhere;
+        }
+        // A reader is not woken by the writes of consumer groups.
+        let has_supply = |demand| self.clients.node.waiters().has_supply(demand);
+        let is_due_here = self.competes || !self.has_attempted || self.demands.iter().any(has_supply);
+        self.here.iter_mut().filter(|_| !is_due_here).for_each(Sleeper::park);
         is_due_here || is_due_elsewhere
     }
 
-    /// Whether only [`Waiter::changed`] or a new shard map can make it due.
-    pub(crate) fn is_dormant(&self) -> bool {
-        self.here.as_ref().is_none_or(raft::Waiter::is_behind)
-            && self.elsewhere.as_ref().is_none_or(Place::is_dormant)
+    /// Completes the terms of an attempt. Returns the seat that its requester needs, if the leader may park it.
+    pub(crate) fn begin_attempt(&mut self, terms: &mut Terms, is_last: bool, is_whole: bool) -> Option<Seat> {
+        self.has_place |= self.competes;
+        terms.turn = self.competes.then_some(self.turn);
+        terms.parking = if is_last { Parking::Nothing } else { Parking::Place };
+        (self.may_park() && is_whole && !is_last).then(Seat::default)
     }
 
-    fn needs_reminder(&self) -> bool {
-        let competes = !matches!(self.demands.first(), Some((_, Demand::After(_))));
-        competes && self.last_attempt.elapsed() >= REMINDER_INTERVAL
+    /// Takes the replies to an attempt, and its pop if the leader has parked it.
+    pub(crate) fn end_attempt(
+        &mut self,
+        replies: &Replies,
+        is_last: bool,
+        seat: Option<Seat>,
+        pop: &mut Option<OpenPop>,
+    ) {
+        settle(self.pop.take(), replies.had_place);
+        self.has_place &= self.shards.len() > 1 || replies.len() == 0 || replies.is_null() && !is_last;
+        self.parked = seat.and_then(|seat| seat.lock().take());
+        if self.is_parked() {
+            self.here = None;
+            self.pop = pop.take().inspect(OpenPop::suspend);
+        }
     }
 
-    /// Returns the turn that the attempt carries to the leader.
-    pub(crate) fn begin_attempt(&mut self) -> Turn {
-        self.last_attempt = Instant::now();
-        self.turn
+    /// Waits for the next change, after its command has found nothing. If it has not watched its keys so far, it begins that now,
+    /// and is due once more.
+    pub(crate) fn rest(&mut self) {
+        self.has_attempted = true;
+        self.here.iter_mut().chain(&mut self.elsewhere).for_each(Sleeper::park);
+        if !self.is_parked() && self.here.is_none() && self.elsewhere.is_none() {
+            self.here = Some(self.clients.node.waiters().watch(&self.demands, self.turn.serial));
+        }
     }
 
-    /// Keeps its place after an attempt that has yielded. It stays due while its keys have elements.
-    pub(crate) fn note_yield(&mut self) {
-        self.here.iter_mut().for_each(raft::Waiter::park);
-    }
-
-    /// Takes its place in the lines, after its command has found nothing or was not due.
-    pub(crate) fn park(&mut self) {
-        self.here.iter_mut().for_each(raft::Waiter::park);
-        self.elsewhere.iter_mut().for_each(Place::park);
-    }
-
-    /// Waits until [`Waiter::is_due`] may have changed. Cancel safe.
-    pub(crate) async fn changed(&mut self) {
+    /// Cancel safe.
+    pub(crate) async fn woken(&mut self) -> Woken {
+        if let Some(parked) = &mut self.parked {
+            let outcome = parked.outcome().await;
+            return self.take(outcome);
+        }
         match (&self.here, &self.elsewhere) {
             (Some(here), Some(elsewhere)) => tokio::select! {
                 () = here.changed() => {}
                 () = elsewhere.changed() => {}
             },
-            (Some(here), None) => here.changed().await,
-            (None, Some(elsewhere)) => elsewhere.changed().await,
+            (Some(only), None) | (None, Some(only)) => only.changed().await,
             (None, None) => pending().await,
         }
+        Woken::Changed
     }
+
+    fn take(&mut self, outcome: Unparked) -> Woken {
+        let was_here = self.parked.take().is_some_and(|parked| parked.is_here());
+        match outcome {
+            Unparked::Served(replies) if !replies.is_null() => {
+                self.has_place = false;
+                self.clients.counters.evaluated(&replies.counts);
+                return Woken::Served(replies, self.pop.take().map(OpenPop::resume));
+            }
+            Unparked::Served(_) | Unparked::Called => self.pop = None,
+            Unparked::Unknown if was_here && self.pop.is_none() => return Woken::Lost,
+            // The next attempt, or the leave, returns a held pop.
+            Unparked::Unknown => {}
+        }
+        Woken::Changed
+    }
+
+    /// Stops waiting for its parked attempt. The place of another node stays until the next attempt, or the leave.
+    pub(crate) async fn unpark(&mut self) -> Woken {
+        let Some(parked) = &mut self.parked else { return Woken::Changed };
+        let outcome = if parked.withdraw() {
+            self.has_place = false;
+            Some(Unparked::Called)
+        } else if parked.is_here() && self.clients.failover.check_quorum().is_ok() {
+            timeout(self.clients.config.request_timeout, parked.outcome()).await.ok()
+        } else {
+            parked.outcome().now_or_never()
+        };
+        self.take(outcome.unwrap_or(Unparked::Unknown))
+    }
+
+    /// As [`Waiter::unpark`], and ends the place of a parked attempt.
+    pub(crate) async fn leave(&mut self) -> Woken {
+        let was_parked = self.is_parked();
+        let woken = self.unpark().await;
+        match self.withdrawal() {
+            Some(withdrawal) if was_parked && self.clients.failover.has_leader() => withdrawal.await,
+            Some(withdrawal) => drop(tokio::spawn(withdrawal)),
+            None => {}
+        }
+        woken
+    }
+
+    /// Ends its places at the leaders of its keys, if it may have any.
+    fn withdrawal(&mut self) -> Option<impl Future<Output = ()> + Send + use<>> {
+        if !std::mem::take(&mut self.has_place) {
+            return None;
+        }
+        let (node, shards) = (self.clients.node.clone(), Arc::clone(&self.clients.shards));
+        let (owners, mut pop) = (self.shards.clone(), self.pop.take());
+        let terms = Terms { principal: Principal::Node, turn: Some(self.turn), ..Terms::default() };
+        Some(boxed(async move {
+            for owner in &owners {
+                let replies = send(&node, &shards, owner.as_ref(), terms.clone(), LEAVE_TIMEOUT).await;
+                settle(pop.take(), replies.is_ok_and(|replies| replies.had_place));
+            }
+        }))
+    }
+}
+
+impl Drop for Waiter<'_> {
+    fn drop(&mut self) {
+        if let Some((withdrawal, runtime)) = self.withdrawal().zip(Handle::try_current().ok()) {
+            runtime.spawn(withdrawal);
+        }
+    }
+}
+
+/// Returns the pop of a parked attempt whose outcome was not awaited, unless the leader still had its place.
+fn settle(pop: Option<OpenPop>, had_place: bool) {
+    drop(pop.filter(|_| !had_place).map(OpenPop::resume));
 }

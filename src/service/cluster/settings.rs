@@ -224,7 +224,7 @@ impl ClusterSettings {
         let terms = Terms { principal: *context.principal, reply_bytes: 1 << 10, ..Terms::default() };
         let batch = Batch::new(&[config_set(&requests)], terms);
         let marked = self.node.writes().evaluate(batch, &context.write_options()).await;
-        marked.map_err(Error::from).and_then(|replies| check(&replies)).map_err(|error| {
+        marked.map_err(Error::from).and_then(|(replies, _)| check(&replies)).map_err(|error| {
             Error::Unconfirmed(format!(
                 "the settings are stored, but the policy may not be: repeat the request: {error}"
             ))

@@ -11,12 +11,14 @@
 
 use std::pin::pin;
 
+use futures_util::TryFutureExt;
+
 use super::executor::Executor;
 use super::job::{Job, keys};
 use super::plan::READ_REPLY_BYTES;
 use super::read_limit;
 use crate::boxed::boxed;
-use crate::commands::{Batch, Call, Flags, Replies, Status, Terms};
+use crate::commands::{Batch, Call, Flags, Parking, Replies, Status, Terms};
 use crate::raft::Consistency;
 use crate::service::context::Context;
 use crate::service::error::Error;
@@ -42,7 +44,9 @@ impl Executor {
         let free_reply_bytes = BATCH_REPLY_BYTES + calls.len() * COMMAND_REPLY_BYTES;
         let granted = if context.try_reserve(terms.reply_bytes) { terms.reply_bytes } else { 0 };
         terms.reply_bytes = free_reply_bytes + granted;
-        let mut is_local = terms.receipts.is_none() && !calls.iter().any(|call| call.spec.needs_leader());
+        let mut is_local = terms.receipts.is_none()
+            && terms.turn.is_none()
+            && !calls.iter().any(|call| call.spec.needs_leader());
         loop {
             let replies = match is_local {
                 // Both are boxed, so that no request moves a large future that it does not run.
@@ -131,10 +135,17 @@ impl Executor {
         self.node.check_absences(terms);
         terms.takes_tail = false;
         terms.free_bytes = self.node.memory().free_bytes();
-        let batch = Batch::new(calls, terms.clone());
+        let seat = context.requester.seat.as_ref();
+        let batch = Batch::new(
+            calls,
+            Terms { parking: seat.map_or(terms.parking, |_| Parking::Attempt), ..terms.clone() },
+        );
         self.failover.wait_for_leader(context).await?;
         let options = context.write_options();
-        let write = pin!(self.node.writes().evaluate(batch, &options));
+        let write = pin!(self.node.writes().evaluate(batch, &options).map_ok(|(replies, parked)| {
+            seat.into_iter().zip(parked).for_each(|(seat, parked)| *seat.lock() = Some(parked));
+            replies
+        }));
         if calls.iter().any(|call| call.spec.flags.has(Flags::FLUSHES)) {
             return boxed(self.audit.audited_clear(context, write, |replies| replies.counts.clears > 0))
                 .await;

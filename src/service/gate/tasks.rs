@@ -34,7 +34,7 @@ impl Gate {
     }
 
     /// Settles held pops until `stopped`.
-    pub(crate) async fn settle_pops(self: Arc<Gate>, stopped: impl Future<Output = ()>) {
+    pub async fn settle_pops(self: Arc<Gate>, stopped: impl Future<Output = ()>) {
         let Ok(kv) = self.kv() else { return stopped.await };
         tokio::select! {
             () = kv.blocked.settle_pops() => {}

@@ -8,14 +8,13 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::{Duration, Instant, sleep, timeout_at};
 
-use super::lines::Lines;
 use super::routes::{Client, PubSubStats, Routes};
 use super::streams::Streams;
 use crate::boxed::boxed;
 use crate::commands::{REPORT_INTERVAL, Report};
 use crate::model::{Role, Scope};
 use crate::raft::message::Subscribers;
-use crate::raft::{AccountTotals, Node};
+use crate::raft::{AccountTotals, Node, Wakeups};
 use crate::service::client_options::OutputLimits;
 use crate::service::shards::Shards;
 use crate::service::watchers::Registration;
@@ -34,7 +33,8 @@ pub(crate) struct Hub {
     sequence: tokio::sync::Mutex<u64>,
     /// Notified when counts change and nobody reports them.
     pub(super) changed: Notify,
-    pub(super) lines: Arc<Lines>,
+    /// The clients that are blocked on keys of other shards.
+    pub(super) lines: Arc<Wakeups>,
     /// Notified when the clients need more events of other shards than before.
     pub(super) demanded: Notify,
 }

@@ -18,7 +18,6 @@
 
 mod changes;
 mod hub;
-mod lines;
 mod listener;
 mod mailbox;
 mod monitor_line;
@@ -28,7 +27,6 @@ mod streams;
 mod tracking;
 
 pub(super) use hub::Hub;
-pub(crate) use lines::Place;
 pub(crate) use listener::Listener;
 pub(crate) use mailbox::{Mailbox, Push, PushKind};
 pub(super) use monitor_line::monitor_line;

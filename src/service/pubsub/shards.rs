@@ -17,12 +17,11 @@ use futures_util::stream::FuturesUnordered;
 use tokio::time::{Instant, sleep};
 
 use super::hub::{Hub, State};
-use super::lines::Place;
 use super::streams::{Interest, Next, Stream, Streams};
 use crate::boxed::join_all;
-use crate::model::{Demand, HashSlot, Key, Message, Phase, Shard, ShardId, Timestamp};
-use crate::raft::Node;
+use crate::model::{Demand, HashSlot, Key, Message, Phase, Shard, ShardId};
 use crate::raft::message::{FollowReply, FollowRequest, FollowedMessage, ShardCall, ShardReply, Subscribers};
+use crate::raft::{Node, Sleeper};
 use crate::service::context::Context;
 use crate::service::error::Error;
 use crate::service::shards::{Map, reply_of};
@@ -49,21 +48,11 @@ impl Hub {
         Ok(())
     }
 
-    /// Lines a client up for keys of other shards.
-    pub(crate) fn wait_elsewhere(&self, map: &Map, demands: &[(Key, Demand)], since: Timestamp) -> Place {
-        let place = self.lines.enter(demands, since);
+    /// Watches keys of other shards for the client with this serial number.
+    pub(crate) fn wait_elsewhere(&self, map: &Map, demands: &[(Key, Demand)], serial: u64) -> Sleeper {
+        let sleeper = self.lines.enter(demands, serial);
         self.demand(map, Interest::Collections);
-        place
-    }
-
-    /// Whether clients wait for a list or a sorted set with this key of another shard.
-    pub(crate) fn has_waiters(&self, key: &Key) -> bool {
-        self.lines.is_first_awake(key).is_some()
-    }
-
-    /// Whether one of those clients is about to run its command, or runs it.
-    pub(crate) fn has_due_waiters(&self, key: &Key) -> bool {
-        self.lines.is_first_awake(key) == Some(true)
+        sleeper
     }
 
     /// Never returns. Call it once the cluster is a shard.

@@ -128,7 +128,7 @@ impl Shards {
     ) -> Result<Replies, Error> {
         let mut request = ExecuteRequest::encode(batch, may_write);
         request.work.consistency = consistency_code(consistency);
-        let reply = self.call(context, shard, ShardCall::Execute(request)).await?;
+        let reply = self.call(context, shard, ShardCall::Execute(Box::new(request))).await?;
         reply_of!(reply, Replies)?.decode().ok_or(Error::UnknownOutcome)
     }
 

@@ -31,7 +31,7 @@ impl View<'_> {
     }
 
     /// Whether only other keys are redelivered. One command can wait for a queue and for a lock.
-    fn lacks_prefix(&self, key: &Key) -> bool {
+    pub(crate) fn lacks_prefix(&self, key: &Key) -> bool {
         self.registry.as_ref().is_some_and(|registry| {
             !registry.redelivery_prefixes.is_empty() && !registry.holds_pops_of(key.as_bytes())
         })

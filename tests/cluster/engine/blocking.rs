@@ -13,7 +13,7 @@ use crate::harness::shim::{self, SlowDisk};
 use crate::harness::{Node, PATIENCE, eventually};
 
 /// A client that waits in `command`, behind those that wait on the node already.
-pub(super) fn blocked(node: &mut Node, command: &str) -> Link {
+pub(crate) fn blocked(node: &mut Node, command: &str) -> Link {
     let mut link = Link::to_node(node);
     let id = link.call("CLIENT ID");
     link.begin(&[command]);
@@ -242,4 +242,23 @@ fn a_timeout_hides_no_pop() {
     link.check(&[("RPUSH q a", "1")]);
     disk.take(Duration::from_millis(200));
     link.check(&[("BLPOP q 0.001", "[q a]")]);
+}
+
+/// Goal: a job that is too large for the round of its push, and one that a list of another type rejects, reach their clients.
+#[test]
+fn a_client_that_no_round_can_serve_is_called() {
+    let places = places();
+    let mut nodes = by_role(places.start_all());
+    super::redelivery::switch_on(&mut nodes);
+    let (mut producer, large) = (Link::to_node(&mut nodes[2]), "x".repeat(200_000));
+    producer.check(&[("SET string a", "OK")]);
+    for node in &mut nodes[..2] {
+        let commands = ["BLPOP q 0", "BLMOVE q string LEFT LEFT 0", "BLPOP q 0"];
+        let [mut first, mut failing, mut last] = commands.map(|command| blocked(node, command));
+        producer.check(&[(&format!("RPUSH q {large}"), "1")]);
+        assert!(first.text() == format!("[q {large}]"));
+        producer.check(&[("RPUSH q small", "1")]);
+        assert!(failing.text().starts_with("-WRONGTYPE"));
+        assert_eq!(last.text(), "[q small]");
+    }
 }

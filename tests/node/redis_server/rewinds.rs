@@ -11,6 +11,7 @@ use super::server::Server;
 use crate::harness::ports::free_port;
 use crate::harness::program;
 use crate::harness::rewind::{Seen, copy, replace, revert_volume};
+use crate::harness::tmpfs::Tmpfs;
 
 const LEVELS: [Level; 2] = [Level::ACCESS, Level::EPOCHS];
 
@@ -135,5 +136,25 @@ fn a_restart_ends_no_position_and_skips_no_version() {
         assert_eq!([second.token, last], [first.token + 1, first.token + 2], "level {level}");
         first.assert_kept(http, last);
         second.assert_kept(http, last);
+    }
+}
+
+/// Goal: a start on a copy that cannot raise the tokens, because its disk is full, does not forget that it has to.
+#[test]
+fn a_full_disk_only_postpones_the_raise() {
+    for level in LEVELS {
+        let (mut server, http) = stopped(level);
+        let Some(disk) = Tmpfs::mount(&server.path("disk"), 64 << 20) else { return };
+        copy(&server.path("kvorum"), &disk.path().join("kvorum"));
+        server.start(&["--save", ""]);
+        let lost = Seen::write(http, "lock", 3);
+        server.stop();
+        disk.fill();
+        if server.try_start(&["--save", "", "--dir disk"]).is_some() {
+            server.kill();
+        }
+        disk.clear();
+        server.start(&["--save", "", "--dir disk"]);
+        assert!(Seen::write(http, "lock", 1).token > lost.token, "level {level}");
     }
 }

@@ -1,6 +1,7 @@
 //! The request timeout is for waiting on others, and not for the work of a command.
 
-use crate::harness::layout::{alone, layouts};
+use crate::harness::eventually;
+use crate::harness::layout::{ONE_THREAD, alone, layouts};
 use crate::harness::link::Link;
 use crate::harness::replies::words;
 
@@ -54,4 +55,27 @@ fn a_large_command_outlasts_the_timeout() {
         (&format!("MSET {}", words(count, |n| format!("key:{n} v"))), "OK"),
         (&format!("DEL {}", words(count, |n| format!("key:{n}"))), &count.to_string()),
     ]);
+}
+
+/// Goal: other clients get their replies while a long read runs, although the node has one thread for them.
+#[test]
+fn a_long_read_stops_no_other_client() {
+    let (_directory, mut node) = alone(&ONE_THREAD);
+    let [mut reader, mut other] = [(); 2].map(|()| Link::to_node(&mut node));
+    for part in 0..10 {
+        let members = words(10_000, |n| format!("{n} {part}:{n}"));
+        reader.calls(&[format!("ZADD a {members}"), format!("SADD b {members}")]);
+    }
+    for command in ["ZUNION 2 a b", "ZINTERCARD 2 a b", "SORT_RO b ALPHA LIMIT 0 1", "DUMP a"] {
+        eventually(command, || {
+            other.check(&[("CONFIG RESETSTAT", "OK")]);
+            reader.begin(&[command]);
+            // The node reads the command no later than this.
+            other.check(&[("PING", "PONG")]);
+            let name = command.split(' ').next().expect("a name").to_lowercase();
+            let is_running = !other.call("INFO commandstats").contains(&format!("cmdstat_{name}:"));
+            assert_ne!(reader.reply()[0], b'-');
+            is_running.then_some(())
+        });
+    }
 }

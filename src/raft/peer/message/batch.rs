@@ -5,8 +5,8 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use crate::commands::{
-    Absence, Batch, Counts, Crossing, Protocol, Replies, Requests, ScriptCall, Status, Terms, Transactions,
-    Turn,
+    Absence, Batch, Counts, Crossing, Parking, Protocol, Replies, Requests, ScriptCall, Status, Terms,
+    Transactions, Turn,
 };
 use crate::model::code::Code;
 use crate::model::{
@@ -58,6 +58,8 @@ pub(crate) struct BatchMessage {
     /// The first command and the end of each transaction. Only a leader that [announces it](super::Append) gets any.
     #[prost(uint32, repeated, tag = "33")]
     transactions: Vec<u32>,
+    #[prost(uint32, tag = "34")]
+    parking: u32,
 }
 
 /// An [`Absence`], or none.
@@ -99,13 +101,13 @@ struct TurnMessage {
 }
 
 impl TurnMessage {
-    fn encode(Turn { since, boot, client, until }: Turn) -> TurnMessage {
-        TurnMessage { since: since.0, boot, client, until: until.0 }
+    fn encode(Turn { since, boot, serial, until }: Turn) -> TurnMessage {
+        TurnMessage { since: since.0, boot, client: serial, until: until.0 }
     }
 
     fn decode(self) -> Turn {
         let TurnMessage { since, boot, client, until } = self;
-        Turn { since: Timestamp(since), boot, client, until: Timestamp(until) }
+        Turn { since: Timestamp(since), boot, serial: client, until: Timestamp(until) }
     }
 }
 
@@ -136,6 +138,7 @@ impl BatchMessage {
             origin: terms.origin,
             digest: terms.digest,
             turn: terms.turn.map(TurnMessage::encode),
+            parking: terms.parking as u32,
             pop_id,
             receipts,
             reports_reads: terms.reports_reads,
@@ -175,6 +178,7 @@ impl BatchMessage {
             victims: *Victims::ALL.get(self.victims as usize)?,
             digest: self.digest,
             turn: self.turn.map(TurnMessage::decode),
+            parking: Parking::ALL.get(self.parking as usize).copied().unwrap_or_default(),
             pop_id: if self.pop_id.is_empty() { None } else { Some(PopId::decode(&mut &self.pop_id[..])?) },
             receipts: if self.receipts.is_empty() {
                 None
@@ -225,6 +229,10 @@ pub(crate) struct RepliesMessage {
     script_calls: Vec<ScriptCallMessage>,
     #[prost(uint32, repeated, tag = "32")]
     aborted: Vec<u32>,
+    #[prost(bool, tag = "33")]
+    is_parked: bool,
+    #[prost(bool, tag = "34")]
+    had_place: bool,
 }
 
 /// A [`ScriptCall`].
@@ -290,6 +298,8 @@ impl RepliesMessage {
             wanted_bytes: replies.wanted_bytes as u64,
             saw_change: replies.saw_change,
             has_yielded: replies.has_yielded,
+            is_parked: replies.is_parked,
+            had_place: replies.had_place,
             reads: replies.reads.clone(),
             misrouted: replies.misrouted.map(|slot| match slot {
                 None => HashSlot::COUNT.into(),
@@ -320,6 +330,8 @@ impl RepliesMessage {
             wanted_bytes: usize::try_from(self.wanted_bytes).ok()?,
             saw_change: self.saw_change,
             has_yielded: self.has_yielded,
+            is_parked: self.is_parked,
+            had_place: self.had_place,
             reads: self.reads,
             misrouted: self
                 .misrouted

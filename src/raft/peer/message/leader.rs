@@ -27,6 +27,19 @@ struct SubscriberCount {
     count: u64,
 }
 
+/// Ends the wait of an attempt that the leader has parked.
+#[derive(Clone, PartialEq, prost::Message)]
+pub(crate) struct Unparked {
+    /// These two are those of its tag.
+    #[prost(fixed64, tag = "1")]
+    pub(crate) sender: u64,
+    #[prost(uint64, tag = "2")]
+    pub(crate) sequence: u64,
+    /// As in a log entry. Without a reply among them, the attempt has not run and never will.
+    #[prost(bytes = "bytes", tag = "3")]
+    pub(crate) replies: Bytes,
+}
+
 /// Stops the running script.
 #[derive(Clone, Copy, PartialEq, prost::Message)]
 pub(crate) struct KillScript {}

@@ -7,7 +7,7 @@ use futures_util::future::BoxFuture;
 use super::clients::{ClientsReply, ClientsRequest};
 use super::envelope::Id;
 use super::forward::{Forward, Forwarded};
-use super::leader::{Accepted, KillScript, LeaseGrant, LeaseRequest, Subscribers};
+use super::leader::{Accepted, KillScript, LeaseGrant, LeaseRequest, Subscribers, Unparked};
 use super::membership::{
     AdminReply, AdminRequest, Diverged, Hello, HelloReply, Invite, Join, Joined, MembershipQuery,
     MembershipReply, OverviewReply, OverviewRequest, Promise, Promised,
@@ -179,7 +179,7 @@ pub(crate) struct Report {
     /// Free bytes of its disk; missing if unknown.
     #[prost(uint64, optional, tag = "9")]
     pub(crate) free_disk_bytes: Option<u64>,
-    /// Whether it has no watcher, subscriber or blocked client, which would wait for its entries.
+    /// Whether it has no watcher, subscriber or other client that would wait for its entries.
     #[prost(bool, tag = "10")]
     pub(crate) is_unwatched: bool,
     /// How long it votes for no other candidate after a heartbeat.
@@ -341,7 +341,7 @@ pub(crate) struct Received {}
 pub(crate) struct Request {
     #[prost(
         oneof = "PeerRequest",
-        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 25, 26, 27, 28"
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 25, 26, 27, 28, 29"
     )]
     pub(crate) body: Option<PeerRequest>,
 }
@@ -394,6 +394,8 @@ pub(crate) enum PeerRequest {
     SyncLog(SyncLog),
     #[prost(message, tag = "28")]
     ClientsRequest(ClientsRequest),
+    #[prost(message, tag = "29")]
+    Unparked(Unparked),
 }
 
 /// The answer to a call.

@@ -68,7 +68,7 @@ pub(crate) enum ShardCall {
     #[prost(message, tag = "12")]
     Read(Work),
     #[prost(message, tag = "13")]
-    Execute(ExecuteRequest),
+    Execute(Box<ExecuteRequest>),
     #[prost(message, tag = "14")]
     List(ListRequest),
     /// The value of the key that the work reads, whatever its type.

@@ -1,5 +1,6 @@
 //! Commands on the connection and the node, where they meet commands on keys.
 
+mod pipelined;
 mod replies;
 mod tracking;
 mod transactions;

@@ -1,32 +1,31 @@
-//! [`Lines`]: the clients of this node that wait for elements of keys in other shards.
+//! [`Wakeups`]: the blocked clients of this node that watch their keys themselves, because no leader has parked their attempt.
 //!
-//! A change of a key wakes the first client of each of its lines. A client that leaves while it is awake wakes the next.
-//! Its command decides, on the leader of the key, so a needless wake-up costs only an attempt.
+//! Those are readers of streams, which take nothing away, clients whose keys belong to another shard, and all clients under a leader
+//! of version 0.7. A change of a key wakes the first client of each of its lines. A client that leaves while it is awake wakes
+//! the next. Its command decides, so a needless wake-up costs only an attempt.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::Bytes;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
-use crate::model::{Database, Demand, Key, Kind, Timestamp};
-
-/// The position in a line: the start of the wait, then a serial number.
-type Ticket = (Timestamp, u64);
+use crate::model::{Cause, Database, Demand, Key, Kind};
+use crate::store::Events;
 
 /// Tells the lines of one name apart. The last part is a consumer group, or the serial number of a reader that takes
 /// nothing away.
 type Lane = (Database, Kind, Result<Arc<[u8]>, u64>);
 
-type Line = BTreeMap<Ticket, Arc<Signal>>;
+/// By the serial number of the turn.
+type Line = BTreeMap<u64, Arc<Signal>>;
 
 #[derive(Default)]
-pub(crate) struct Lines {
+pub(crate) struct Wakeups {
     /// By the name of the key, which is all that another shard reports.
     lines: Mutex<HashMap<Bytes, BTreeMap<Lane, Line>>>,
-    next_serial: AtomicU64,
 }
 
 #[derive(Default)]
@@ -38,10 +37,10 @@ struct Signal {
 }
 
 /// A client's place in the lines of its keys.
-pub(crate) struct Place {
-    lines: Arc<Lines>,
+pub(crate) struct Sleeper {
+    wakeups: Arc<Wakeups>,
     lanes: Vec<(Bytes, Lane)>,
-    ticket: Ticket,
+    ticket: u64,
     signal: Arc<Signal>,
 }
 
@@ -51,16 +50,16 @@ impl Signal {
     }
 }
 
-impl Lines {
+impl Wakeups {
     /// Lines a client up. It is due until it parks.
-    pub(super) fn enter(self: &Arc<Lines>, demands: &[(Key, Demand)], since: Timestamp) -> Place {
-        let ticket = (since, self.next_serial.fetch_add(1, Ordering::Relaxed));
+    pub(crate) fn enter(self: &Arc<Wakeups>, demands: &[(Key, Demand)], ticket: u64) -> Sleeper {
         let signal = Arc::new(Signal { is_due: true.into(), ..Signal::default() });
+        signal.notify.notify_one();
         let lane = |(key, demand): &(Key, Demand)| {
             let last = match demand {
                 Demand::Elements(_) => Ok(Arc::default()),
                 Demand::Undelivered(group) => Ok(Arc::clone(group)),
-                Demand::After(_) => Err(ticket.1),
+                Demand::After(_) => Err(ticket),
             };
             // A copy, because a line may outlive the request that it would keep in memory.
             (Bytes::copy_from_slice(key.as_bytes()), (key.database(), demand.kind(), last))
@@ -70,30 +69,36 @@ impl Lines {
         for (name, lane) in lanes.iter().cloned() {
             lines.entry(name).or_default().entry(lane).or_default().insert(ticket, Arc::clone(&signal));
         }
-        Place { lines: Arc::clone(self), lanes, ticket, signal }
+        Sleeper { wakeups: Arc::clone(self), lanes, ticket, signal }
     }
 
-    pub(super) fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.lines.lock().is_empty()
     }
 
-    /// Whether the first client that waits for a list or a sorted set with this key is awake. `None` if none waits.
-    pub(super) fn is_first_awake(&self, key: &Key) -> Option<bool> {
-        let lines = self.lines.lock();
-        let is_for_key = |(database, kind, _): &Lane| *database == key.database() && *kind != Kind::Stream;
-        let lanes = lines.get(key.as_bytes())?.iter().filter(|(lane, _)| is_for_key(lane));
-        lanes.filter_map(|(_, line)| line.values().next()).map(|first| first.is_active()).max()
+    /// Wakes the lines of the collections that an entry has changed, each once. The store must show the changes already.
+    pub(super) fn note_entry(&self, events: &Events) {
+        if self.is_empty() {
+            return;
+        }
+        let changes = events
+            .headers()
+            .iter()
+            .filter(|header| header.kind != Kind::String || header.cause == Cause::Clear);
+        let names =
+            changes.map(|header| if header.cause == Cause::Clear { &[][..] } else { events.key(header) });
+        BTreeSet::from_iter(names).into_iter().for_each(|name| self.wake(name));
     }
 
     /// Wakes the lines of a changed key. An empty name stands for all keys.
-    pub(super) fn wake(&self, name: &[u8]) {
+    pub(crate) fn wake(&self, name: &[u8]) {
         if name.is_empty() {
             return self.wake_if(|_| true);
         }
         self.lines.lock().get(name).into_iter().flat_map(BTreeMap::values).for_each(wake_first);
     }
 
-    pub(super) fn wake_if(&self, is_wanted: impl Fn(&[u8]) -> bool) {
+    pub(crate) fn wake_if(&self, is_wanted: impl Fn(&[u8]) -> bool) {
         let lines = self.lines.lock();
         lines
             .iter()
@@ -103,7 +108,7 @@ impl Lines {
     }
 }
 
-impl Place {
+impl Sleeper {
     /// Whether its command should run now. A change during that attempt makes it due again.
     pub(crate) fn is_due(&mut self) -> bool {
         if self.signal.is_awake.load(Ordering::Acquire) {
@@ -111,11 +116,7 @@ impl Place {
             self.signal.is_due.store(true, Ordering::Release);
             self.signal.is_awake.swap(false, Ordering::AcqRel);
         }
-        !self.is_dormant()
-    }
-
-    pub(crate) fn is_dormant(&self) -> bool {
-        !self.signal.is_due.load(Ordering::Acquire)
+        self.signal.is_due.load(Ordering::Acquire)
     }
 
     /// Waits for the next change, after its command has found nothing.
@@ -123,15 +124,15 @@ impl Place {
         self.signal.is_due.store(false, Ordering::Release);
     }
 
-    /// Waits until [`Place::is_due`] may have changed. Cancel safe.
+    /// Waits until [`Sleeper::is_due`] may have changed. Cancel safe.
     pub(crate) async fn changed(&self) {
         self.signal.notify.notified().await;
     }
 }
 
-impl Drop for Place {
+impl Drop for Sleeper {
     fn drop(&mut self) {
-        let mut lines = self.lines.lines.lock();
+        let mut lines = self.wakeups.lines.lock();
         let is_awake = self.signal.is_active();
         for (name, lane) in &self.lanes {
             let Some(lanes) = lines.get_mut(name) else { continue };
