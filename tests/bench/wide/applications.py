@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 from catalog import VALUE, need, row
-from clients import NUMBER, OK, TEXT, Client, Exchange, Workers, connect, in_turns, redeliver, together, transaction
+from clients import NUMBER, OK, TEXT, Client, Exchange, Workers, connect, redeliver, together, transaction
 from links import encode
 from loads import each
 from sides import Server
@@ -245,14 +245,15 @@ def _(server: Server) -> Work:
 
 
 def shared(server: Server, *steps: Callable[[int], Exchange], count: int = CONCURRENT) -> Work:
-    """Each step is one write with the commands of `count` requests."""
-    clients, turns = in_turns(server), numbered(count)
+    """Each step is one write with the commands of `count` requests. A turn uses one connection after another, so that
+    its cost is the mean of all nodes."""
+    clients, batches = connect(server, 3), numbered(count)
 
     def work() -> int:
-        client, numbers = next(clients), next(turns)
-        for step in steps:
-            client.ask([pair for number in numbers for pair in step(number)])
-        return count
+        for client, numbers in zip(clients, batches, strict=False):
+            for step in steps:
+                client.ask([pair for number in numbers for pair in step(number)])
+        return count * len(clients)
 
     return work
 

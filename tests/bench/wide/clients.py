@@ -2,7 +2,7 @@
 
 import itertools
 import select
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from typing import Any
 
 from catalog import Fault, need
@@ -58,11 +58,6 @@ class Client(Parsed):
 def connect(server: Server, count: int) -> list[Client]:
     """Deals connections to the nodes in turns, as the proxy does. The first goes to the leader."""
     return [Client(server, port) for port in itertools.islice(itertools.cycle(server.ports()), count)]
-
-
-def in_turns(server: Server) -> Iterator[Client]:
-    """One client that takes its next step at the next node, so that its cost is the mean of all places."""
-    return itertools.cycle(connect(server, 3))
 
 
 def together(exchanges: Iterable[tuple[Client, Exchange]]) -> None:
