@@ -210,22 +210,26 @@ impl State {
         way: Option<Way>,
     ) {
         for (key, demand) in &mut demands {
-            // A copy, because a line may outlive the request that it would keep in memory.
-            let name = Bytes::copy_from_slice(key.as_bytes());
-            *key = Key::unchecked(name.clone()).in_database(key.database());
-            let lines = self.lines.entry(name).or_default();
-            let at = lines.iter().position(|line| line.is(key, demand)).unwrap_or(lines.len());
-            if at == lines.len() {
-                self.groups += usize::from(demand.kind() == Kind::Stream);
-                let (waiting, offers) = Default::default();
-                lines.reserve_exact(1);
-                lines.push(Line { key: key.clone(), demand: demand.clone(), waiting, offers, is_due: false });
-            }
-            lines[at].waiting.insert(turn);
+            let line = match find(&mut self.lines, key, demand) {
+                Some(line) => line,
+                None => self.add_line(key, demand),
+            };
+            line.waiting.insert(turn);
+            key.clone_from(&line.key);
         }
         let bytes = request_bytes + demands.len() * KEY_BYTES;
         self.bytes += bytes;
         self.places.insert(turn, Place { demands, is_unaddressed: way.is_none(), way, bytes });
+    }
+
+    fn add_line(&mut self, key: &Key, demand: &Demand) -> &mut Line {
+        // A copy, because a line may outlive the request that it would keep in memory.
+        let name = Bytes::copy_from_slice(key.as_bytes());
+        let key = Key::unchecked(name.clone()).in_database(key.database());
+        self.groups += usize::from(demand.kind() == Kind::Stream);
+        let (waiting, offers) = Default::default();
+        let lines = self.lines.entry(name).or_insert_with(|| Vec::with_capacity(1));
+        lines.push_mut(Line { key, demand: demand.clone(), waiting, offers, is_due: false })
     }
 
     /// Ends the place of a turn, and tells nobody. The element of its offer is free again.
@@ -277,7 +281,7 @@ impl State {
         place.way.take().into_iter().for_each(Way::call);
         let others = Vec::from_iter(place.demands.extract_if(.., |demand| demand != offered));
         others.iter().for_each(|(key, demand)| self.leave(&turn, key, demand));
-        let Some(line) = find(&mut self.lines, offered) else { return };
+        let Some(line) = find(&mut self.lines, &offered.0, &offered.1) else { return };
         self.offers += 1;
         line.waiting.remove(&turn);
         line.offers.insert(turn, self.offers);
@@ -317,14 +321,11 @@ impl State {
     /// Takes a line that is due.
     pub(crate) fn take_due(&mut self) -> Option<(Key, Demand)> {
         let due = self.due.pop()?;
-        find(&mut self.lines, &due).into_iter().for_each(|line| line.is_due = false);
+        find(&mut self.lines, &due.0, &due.1).into_iter().for_each(|line| line.is_due = false);
         Some(due)
     }
 }
 
-fn find<'a>(
-    lines: &'a mut BTreeMap<Bytes, Vec<Line>>,
-    (key, demand): &(Key, Demand),
-) -> Option<&'a mut Line> {
+fn find<'a>(lines: &'a mut BTreeMap<Bytes, Vec<Line>>, key: &Key, demand: &Demand) -> Option<&'a mut Line> {
     lines.get_mut(key.as_bytes())?.iter_mut().find(|line| line.is(key, demand))
 }

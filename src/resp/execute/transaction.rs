@@ -60,7 +60,9 @@ pub(super) fn whole<'a>(
 ) -> Option<Vec<Call<'a>>> {
     let Watched { versions, is_broken, has_changed, .. } = &session.watched;
     let is_watching = !versions.is_empty() || *is_broken || *has_changed;
-    if is_watching || session.tracking().is_some() || !control::is_authorized(session, multi) {
+    // With this threshold, the slow log has to show MULTI too.
+    let logs_all = session.shared.gate.kv().is_ok_and(|kv| kv.settings.slow_micros() == 0);
+    if is_watching || logs_all || session.tracking().is_some() || !control::is_authorized(session, multi) {
         return None;
     }
     let (mut ahead, mut calls, mut words, mut bytes) = (requests.clone(), Vec::new(), 0, 0);

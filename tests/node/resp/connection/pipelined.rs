@@ -47,7 +47,7 @@ fn large_values_share_an_entry() {
 fn a_transaction_fails_alone_and_as_a_whole() {
     for mut node in layouts(&[]) {
         let mut link = Link::to_node(&mut node);
-        link.check(&[("CONFIG SET maxmemory-policy noeviction maxmemory 4mb", "OK")]);
+        node.link_to_owner().check(&[("CONFIG SET maxmemory-policy noeviction maxmemory 4mb", "OK")]);
         let pipeline = "INCR n;MULTI;INCR n;EXEC;MULTI;INCR n;SETRANGE big 6000000 x;EXEC;MULTI;LPOP n;INCR n;EXEC;GET n";
         let replies = link.calls(&Vec::from_iter(pipeline.split(';')));
         assert_eq!(replies[..7], ["1", "OK", "QUEUED", "[2]", "OK", "QUEUED", "QUEUED"]);
@@ -62,6 +62,10 @@ fn a_transaction_fails_alone_and_as_a_whole() {
 fn a_denied_transaction_fails_alone() {
     let (_directory, mut node) = alone(&[]);
     let [mut admin, mut link] = [(); 2].map(|()| Link::to_node(&mut node));
+    admin.check(&[
+        ("ACL SETUSER ada on >a-long-password ~* &* +@all", "OK"),
+        ("AUTH ada a-long-password", "OK"),
+    ]);
     admin.check(&[("ACL SETUSER shop on >a-long-password ~shop:* +@all", "OK")]);
     link.check(&[("AUTH shop a-long-password", "OK")]);
     let pipeline = "MULTI;INCR shop:n;EXEC;MULTI;INCR shop:n;GET secret;EXEC;MULTI;INCR shop:n;EXEC";
