@@ -12,7 +12,7 @@ from catalog import MILLION, VALUE, need, row
 from data import TYPES
 from links import Grpc, Http, Resp, encode, proto, request
 from loads import pipeline, spread, waves
-from web import store
+from web import grpc, store
 
 # A million keys, of which ten start with `user:77777:`
 
@@ -124,6 +124,16 @@ def _(server):
         server.link.call(proto((1, "user:77777:"), (2, "user:77777;"), (8, 1))).count(b"user:") == 10,
         "keys are missing",
     )
+
+
+@row("grpc-list-10-ruled", "etcd", kind="million")
+def _(server):
+    """Ten ordered keys of a prefix that an eviction rule protects."""
+    prefix, last = "user:55555:", "user:55555:9"
+    if not server.is_ours:
+        return grpc(server, "Range", lambda n: proto((1, prefix), (2, "user:55555;"), (8, 1)), expected=last)
+    server.run(server.binary, "evict", "rule", "--prefix", prefix, "never")
+    return grpc(server, "Scan", lambda n: proto((1, prefix), (8, 1)), expected=last)
 
 
 @million("http-delete-10", "etcd")
