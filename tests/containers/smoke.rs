@@ -38,10 +38,12 @@ impl Node {
         Node { address: published(&container).await, container }
     }
 
-    /// Starts the container again, which gives it another port.
+    /// Starts the container again, which gives it another port. The leader may not have noticed so short an absence, so
+    /// only the node itself can tell that it is back.
     async fn restart(&mut self) {
         self.container.start().await.expect("the node starts again");
         self.address = published(&self.container).await;
+        eventually("a ready node", || self.get("/readyz"));
     }
 
     fn get(&self, path: &str) -> Option<String> {
