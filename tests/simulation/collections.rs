@@ -153,8 +153,8 @@ impl Worker {
     }
 }
 
-/// Goal: one push of three elements serves three waiters at once. Waiters also look at their keys every second, which
-/// hides a lost wake-up from any test in real time.
+/// Goal: one push of three elements serves three waiters at once. A last attempt at the timeout would find the
+/// elements too, so the test needs simulated time.
 #[test]
 fn a_waiter_that_is_served_wakes_the_next() {
     in_simulated_time(1, |world, random| async move {
@@ -164,7 +164,7 @@ fn a_waiter_that_is_served_wakes_the_next() {
         let (begun, mut waiters) = (Instant::now(), Vec::new());
         for _ in 0..3 {
             let mut connection = Connection::open(&host).expect("it serves");
-            waiters.push(tokio::spawn(async move { connection.call("BLPOP q 0").await }));
+            waiters.push(tokio::spawn(async move { connection.call("BLPOP q 5").await }));
             sleep(Duration::from_millis(20)).await;
         }
         assert_eq!(Connection::open(&host).expect("it serves").call("RPUSH q 0 1 2").await, Reply::Number(3));

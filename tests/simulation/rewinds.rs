@@ -76,6 +76,11 @@ impl Run {
                     }
                 }
             }
+            // After a snapshot of running hosts, the same term takes writes that a return to it loses.
+            _ if self.random.percent(50) => {
+                let images = self.hosts.iter().map(|host| host.image().after_kill()).collect();
+                saved.push((images, self.writes.clone()));
+            }
             _ => saved.push((self.crash_all(), self.writes.clone())),
         }
         self.hosts.iter().filter(|host| !host.is_up()).for_each(Host::start);

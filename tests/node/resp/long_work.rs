@@ -67,15 +67,16 @@ fn a_long_read_stops_no_other_client() {
         reader.calls(&[format!("ZADD a {members}"), format!("SADD b {members}")]);
     }
     for command in ["ZUNION 2 a b", "ZINTERCARD 2 a b", "SORT_RO b ALPHA LIMIT 0 1", "DUMP a"] {
-        eventually(command, || {
+        let mut is_overtaken = || {
             other.check(&[("CONFIG RESETSTAT", "OK")]);
             reader.begin(&[command]);
-            // The node reads the command no later than this.
             other.check(&[("PING", "PONG")]);
             let name = command.split(' ').next().expect("a name").to_lowercase();
             let is_running = !other.call("INFO commandstats").contains(&format!("cmdstat_{name}:"));
             assert_ne!(reader.reply()[0], b'-');
-            is_running.then_some(())
-        });
+            is_running
+        };
+        // Now and then the node serves `other` before it has seen the command, so one success proves nothing.
+        eventually(command, || (0..4).all(|_| is_overtaken()).then_some(()));
     }
 }
