@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use tokio::time::{Duration, sleep};
 
+use crate::boxed::boxed;
 use crate::commands::{Replies, Turn};
 use crate::model::{Fence, Tag};
 use crate::raft::WriteError;
@@ -31,6 +32,11 @@ pub(super) async fn respond(
         Err(_) | Ok(Err(WriteError::UnknownOutcome)) => return,
         Ok(Err(_)) => Replies::default(),
     };
+    // Each waiting client has this task, so it stays small until then.
+    boxed(send(&leader, member, (turn, tag), replies)).await;
+}
+
+async fn send(leader: &LeaderTracker, member: u64, (turn, tag): (Turn, Tag), replies: Replies) {
     let Tag { sender, sequence, term } = tag;
     let Some(handle) = leader.roster.handle(member) else { return };
     let request = PeerRequest::Unparked(Unparked { sender, sequence, replies: encode_replies(&replies) });
