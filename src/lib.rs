@@ -8,43 +8,16 @@
 
 #![cfg_attr(not(test), warn(clippy::too_many_lines))]
 
-mod allocator;
-mod app;
-mod auth;
-mod bench;
-mod boxed;
-mod bucket;
-mod certificate;
+pub mod api;
 pub mod cli;
-mod client;
-pub mod clock;
-mod commands;
-pub mod config;
-mod directory;
-pub mod disk;
-mod grpc;
-mod history;
-pub mod http;
-mod http_client;
-mod import;
-pub mod kubernetes;
-mod member;
+pub mod engine;
 pub mod model;
-pub mod net;
+pub mod platform;
 pub mod raft;
-mod rdb;
-mod redis_files;
-pub mod resp;
+pub mod server;
 pub mod service;
-pub mod shutdown;
-mod sizing;
-mod snapshot;
-pub mod store;
-mod system;
-pub mod telemetry;
-mod text;
-mod ui;
-pub mod wal;
+pub mod storage;
+mod tools;
 
 #[cfg(replay)]
-pub use system::replay;
+pub use platform::system::replay;

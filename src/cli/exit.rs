@@ -4,8 +4,9 @@ use std::process::ExitCode;
 
 use serde_json::{Value, json};
 
-use crate::client::InvalidTls;
-use crate::{app, raft};
+use crate::raft;
+use crate::server::app;
+use crate::tools::client::InvalidTls;
 
 /// The exit status of a command. The table is in `cli/mod.rs`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -6,9 +6,9 @@
 use std::ffi::OsString;
 
 use super::terminal::output;
-use crate::config::is_secret_directive;
-use crate::disk::erase_last_arguments;
-use crate::text::redact;
+use crate::platform::disk::erase_last_arguments;
+use crate::platform::text::redact;
+use crate::server::config::is_secret_directive;
 
 /// Takes a copy of the command line. From then on, `std::env::args` lacks the erased arguments too.
 pub(super) fn hide_secrets(line: &[OsString]) {

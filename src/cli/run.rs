@@ -17,9 +17,9 @@ use super::exit::{Exit, Failure};
 use super::process_list::hide_secrets;
 use super::terminal::output;
 use super::{bench, import};
-use crate::config::is_redis_argument;
-use crate::disk::Real;
-use crate::text::{trim, trim_path};
+use crate::platform::disk::Real;
+use crate::platform::text::{trim, trim_path};
+use crate::server::config::is_redis_argument;
 
 /// Runs the command line of this process, and returns its exit status.
 #[expect(clippy::print_stderr, reason = "this is where the program says why it failed")]
@@ -113,7 +113,7 @@ fn dispatch(arguments: Arguments) -> Result<Exit, Failure> {
         Some(Command::Maintenance(settings)) => serve::maintenance(&settings),
         Some(Command::Healthcheck(check)) => node::healthcheck(&check),
         Some(Command::Config(config)) => settings::run(&config),
-        Some(Command::Openapi) => output::print(&crate::http::document()),
+        Some(Command::Openapi) => output::print(&crate::api::http::document()),
         Some(Command::Wal(wal)) => files::wal(&wal),
         Some(Command::Snapshot(snapshot)) => files::snapshot(&snapshot),
         Some(Command::Generate(generate)) => secret::generate(&generate),

@@ -2,9 +2,9 @@
 
 use clap::Args;
 
-use crate::clock::{Clock, SystemClock};
 use crate::model::{Timestamp, Ttl};
-use crate::text::{date, parse_millis};
+use crate::platform::clock::{Clock, SystemClock};
+use crate::platform::text::{date, parse_millis};
 
 /// How long a key lives after it is written.
 #[derive(Args, Clone, Copy, Debug)]

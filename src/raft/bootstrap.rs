@@ -24,10 +24,9 @@ use tokio::time::{Instant, sleep};
 
 use super::error::ClusterError;
 use super::options::off_runtime;
-use crate::boxed::join_all;
-use crate::directory::{Directory, GivenPromise, OpenError};
-use crate::member::Member;
 use crate::model::Level;
+use crate::model::member::Member;
+use crate::platform::boxed::join_all;
 use crate::raft::Transport;
 use crate::raft::cluster::NO_QUORUM_ADVICE;
 use crate::raft::datadir::Beginning;
@@ -36,7 +35,8 @@ use crate::raft::peer::message::{
 };
 use crate::raft::peer::{CallError, Link, LocalIdentity, Rejection, Secret};
 use crate::raft::types::GroupId;
-use crate::wal;
+use crate::storage::directory::{Directory, GivenPromise, OpenError};
+use crate::storage::wal;
 
 /// How often the node asks its seeds.
 const SEED_POLL_INTERVAL: Duration = Duration::from_millis(200);

@@ -4,8 +4,8 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use crate::member::check_address;
-use crate::sizing::{BASE_EVERY_BYTES, MAX_EVERY_ENTRIES, MAX_SIDE_BUFFER_BYTES};
+use crate::model::member::check_address;
+use crate::model::sizing::{BASE_EVERY_BYTES, MAX_EVERY_ENTRIES, MAX_SIDE_BUFFER_BYTES};
 
 /// Most founders of a cluster. Their ids are 1, 2, 3 and so on. Later ids are higher than this.
 pub(crate) const FOUNDERS_MAX: u64 = 31;

@@ -1,7 +1,7 @@
 //! Errors of the raft floor, named by what the caller can do about them.
 
-use crate::directory::Retired;
-use crate::wal;
+use crate::storage::directory::Retired;
+use crate::storage::wal;
 
 /// The reason why a write has no outcome. After every error but [`WriteError::UnknownOutcome`] it was
 /// certainly not applied.

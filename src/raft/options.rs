@@ -10,13 +10,13 @@ use tokio::runtime::{Handle, RuntimeFlavor};
 use tokio::task::{block_in_place, yield_now};
 
 use super::{Config, PeerConfig, SnapshotConfig};
-use crate::boxed::spawn_blocking;
-use crate::clock::Clock;
-use crate::disk::Disk;
+use crate::model::sizing::{Configured, MAX_FEED_BYTES, MAX_KEEP_BYTES, Sizing};
 use crate::model::{Level, Policy, RegistryChange, Settings, Timestamp};
-use crate::sizing::{Configured, MAX_FEED_BYTES, MAX_KEEP_BYTES, Sizing};
-use crate::snapshot::AdminPassword;
-use crate::wal;
+use crate::platform::boxed::spawn_blocking;
+use crate::platform::clock::Clock;
+use crate::platform::disk::Disk;
+use crate::storage::snapshot::AdminPassword;
+use crate::storage::wal;
 
 /// Apply pauses after this many commands.
 const YIELD_COMMANDS: usize = 256;

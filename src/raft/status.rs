@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::disk::Space;
+use crate::engine::store::StateHash;
 use crate::model::{Eviction, Level, NodeId, Timestamp};
-use crate::snapshot::Sending;
-use crate::store::StateHash;
-use crate::telemetry::metrics::Distribution;
-use crate::wal;
+use crate::platform::disk::Space;
+use crate::platform::telemetry::metrics::Distribution;
+use crate::storage::snapshot::Sending;
+use crate::storage::wal;
 
 /// The role of a node in the cluster, and its position in the log.
 #[derive(Clone, Debug)]

@@ -13,20 +13,20 @@ use tempfile::TempDir;
 use tokio::time::Instant;
 
 use super::options::{Cooperative, Options};
-use crate::clock::{Clock, ManualClock, SystemClock};
-use crate::disk::{Disk, Faulty, Real};
+use crate::engine::store::Store;
 use crate::model::{
     Answer, Command, Condition, Expiry, Key, Outcome, Principal, Query, Timestamp, Transaction, Ttl,
 };
+use crate::platform::clock::{Clock, ManualClock, SystemClock};
+use crate::platform::disk::{Disk, Faulty, Real};
 use crate::raft::Node;
 use crate::raft::apply::{Applied, Replica, Snapshots, StateMachine};
 use crate::raft::log::{GroupLog, LogStore, PayloadReader};
 use crate::raft::node::Consistency;
 use crate::raft::proposal::{Batch, InFlight, ParcelKind, Pending, Proposal};
 use crate::raft::types::{Entry, GroupId, TypeConfig, from_wal, to_record, vote_from_wal};
-use crate::snapshot::Folder;
-use crate::store::Store;
-use crate::wal::{self, Admission, Urgency, Wal};
+use crate::storage::snapshot::Folder;
+use crate::storage::wal::{self, Admission, Urgency, Wal};
 
 const CLUSTER: u128 = 7;
 

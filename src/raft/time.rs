@@ -28,8 +28,8 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
-use crate::clock::Clock;
 use crate::model::{ClockOffset, Timestamp};
+use crate::platform::clock::Clock;
 
 /// Largest difference in rate between cluster time and the boot clock, in parts per million.
 pub(crate) const MAX_SLEW_PPM: i64 = 500;
@@ -358,7 +358,7 @@ fn millis(nanos: i128) -> Timestamp {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::clock::ManualClock;
+    use crate::platform::clock::ManualClock;
 
     const START: Timestamp = Timestamp(1_700_000_000_000);
     const HOUR_MS: u64 = 3_600_000;

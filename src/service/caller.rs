@@ -3,8 +3,8 @@
 use std::net::IpAddr;
 use std::time::Duration;
 
-use crate::auth::Hidden;
 use crate::model::{CredentialId, Principal};
+use crate::platform::auth::Hidden;
 
 /// A caller and the origin of the request.
 #[derive(Clone, Debug, Default)]

@@ -12,7 +12,7 @@ use tokio::time::Instant;
 use super::caller::{Caller, Origin};
 use super::error::Error;
 use super::memory::{Part, Share};
-use crate::commands::Spec;
+use crate::engine::commands::Spec;
 use crate::model::{CredentialId, Principal, Tag};
 use crate::raft::{Liveness, Parked, WriteOptions};
 

@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 use super::request::Removal;
-use crate::commands::Failure;
+use crate::engine::commands::Failure;
 use crate::model::code::Code;
 use crate::model::limits::MAX_VALUE_BYTES;
 use crate::model::{Denial, InvalidDatabase, InvalidPosition, KeyError, PermissionError, Version};
@@ -436,7 +436,7 @@ pub(super) fn administration(task: &'static str, error: AdminError) -> Error {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::commands::Replies;
+    use crate::engine::commands::Replies;
 
     /// Goal: an error of another shard keeps its code, and a rejection never becomes an unknown outcome.
     #[test]

@@ -88,8 +88,7 @@ pub(crate) use stats::{
 pub(crate) use watch::{Changes, Event, EventStream, Update, Watch, WatchKeys, Watcher};
 pub(crate) use watchers::WatchConfig;
 
-pub(crate) use crate::commands::{ScriptConfig, integer};
-pub(crate) use crate::history::{Audit, Slow, SlowDetails};
+pub(crate) use crate::engine::commands::{ScriptConfig, integer};
 pub use crate::model::code::Code;
 pub use crate::raft::Consistency;
 pub(crate) use crate::raft::message::{ClientsReply, ClientsRequest, HistoryEntry, Invalidations};
@@ -97,4 +96,5 @@ pub(crate) use crate::raft::{
     Base, ClassStats, Cluster, Collection, Compaction, Fault, Gone, KeyScan, Latencies, Latency, Liveness,
     MemberStatus, Status, StoreStatus, Stream, Taken, entry_bytes,
 };
+pub(crate) use crate::storage::history::{Audit, Slow, SlowDetails};
 pub(crate) use accounts::AdminPassword;

@@ -80,22 +80,28 @@ mod tests {
     #[test]
     fn a_crate_away_from_home_is_found() {
         let home = "1: the home of `openraft` is src/raft/";
-        assert_eq!(found(check_homes, "src/wal/a.rs", "use openraft::Vote;"), [home]);
-        assert_eq!(found(check_homes, "src/wal/a.rs", "use openraft;"), [home]);
-        assert_eq!(found(check_homes, "src/wal/a.rs", "fn f(x: ::openraft::Vote) {}"), [home]);
-        assert_eq!(found(check_homes, "src/wal/a.rs", "#[openraft::add_async_trait] struct S;"), [home]);
+        assert_eq!(found(check_homes, "src/storage/wal/a.rs", "use openraft::Vote;"), [home]);
+        assert_eq!(found(check_homes, "src/storage/wal/a.rs", "use openraft;"), [home]);
+        assert_eq!(found(check_homes, "src/storage/wal/a.rs", "fn f(x: ::openraft::Vote) {}"), [home]);
+        assert_eq!(
+            found(check_homes, "src/storage/wal/a.rs", "#[openraft::add_async_trait] struct S;"),
+            [home]
+        );
         let many = "use {poem::Route, openraft as r};\nfn f() { r::x() }";
-        assert_eq!(found(check_homes, "src/wal/a.rs", many).len(), 2);
-        assert_eq!(found(check_homes, "src/wal/a.rs", "use std::{io, os::unix::fs::symlink};").len(), 1);
+        assert_eq!(found(check_homes, "src/storage/wal/a.rs", many).len(), 2);
+        assert_eq!(
+            found(check_homes, "src/storage/wal/a.rs", "use std::{io, os::unix::fs::symlink};").len(),
+            1
+        );
     }
 
     #[test]
     fn a_crate_at_home_is_not() {
         assert_eq!(found(check_homes, "src/raft/a.rs", "use openraft::Vote;"), Vec::<String>::new());
         let ours = "use crate::openraft; fn f() { openraft::load() }";
-        assert_eq!(found(check_homes, "src/app/serve.rs", ours).len(), 0);
+        assert_eq!(found(check_homes, "src/server/app/serve.rs", ours).len(), 0);
         let test = "#[cfg(test)] mod tests { use openraft::Vote; }";
-        assert_eq!(found(check_homes, "src/wal/a.rs", test), Vec::<String>::new());
+        assert_eq!(found(check_homes, "src/storage/wal/a.rs", test), Vec::<String>::new());
     }
 
     #[test]
@@ -113,12 +119,12 @@ mod tests {
             "use tokio::sync::mpsc;",
         ];
         for text in ways {
-            assert_eq!(found(check_determinism, "src/store/a.rs", text).len(), 1, "{text}");
+            assert_eq!(found(check_determinism, "src/engine/store/a.rs", text).len(), 1, "{text}");
             assert_eq!(found(check_determinism, "src/model/a.rs", text).len(), 1, "{text}");
             assert_eq!(found(check_determinism, "src/raft/a.rs", text).len(), 0, "{text}");
         }
         let fine = "use std::{sync::Arc, time::Duration, collections::BTreeMap}; // HashMap, async\n\
                     #[cfg(test)] mod tests { use std::collections::HashMap; }";
-        assert_eq!(found(check_determinism, "src/store/a.rs", fine), Vec::<String>::new());
+        assert_eq!(found(check_determinism, "src/engine/store/a.rs", fine), Vec::<String>::new());
     }
 }

@@ -1,4 +1,4 @@
-//! A module imports only from the floors below it that its row in the table names.
+//! A module imports only from the layers below it that its row in the table names.
 //!
 //! The rule counts imports and paths anywhere in the code, through groups and relative paths. `main.rs` is
 //! held to the table too, with `kvorum::` for `crate::`. An item that a layer re-exports with `pub use`
@@ -6,7 +6,7 @@
 //! counts for the layer that declares it.
 
 use crate::project::{Project, Violation, layer_of};
-use crate::table::{LAYERS, may_import};
+use crate::table::{FOLDERS, may_import, place_of};
 
 pub(crate) fn check(project: &Project) -> Vec<Violation> {
     let mut violations: Vec<Violation> = unknown(project).collect();
@@ -20,122 +20,122 @@ pub(crate) fn check(project: &Project) -> Vec<Violation> {
     violations
 }
 
-/// Folders and files that have no row.
+/// Files that are in no layer of their folder. Only the `mod.rs` of a folder needs none.
 fn unknown(project: &Project) -> impl Iterator<Item = Violation> {
-    let files = project.crate_sources().map(|(file, _)| file);
-    let strange = files.filter(|file| !LAYERS.iter().any(|(name, _)| *name == layer_of(file)));
-    strange.map(|file| Violation::new(file, 1, format!("the layer {} is not in the table", layer_of(file))))
+    let is_known = |file: &str| {
+        let (folder, layer) = place_of(file);
+        let mut layers = FOLDERS.iter().filter(|(name, _)| *name == folder).flat_map(|(_, layers)| *layers);
+        layers.any(|(name, _)| *name == layer || file == format!("src/{folder}/mod.rs"))
+    };
+    let strange = project.crate_sources().map(|(file, _)| file).filter(move |file| !is_known(file));
+    strange.map(|file| Violation::new(file, 1, "this file is in no layer of the table"))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    const LIB: (&str, &str) =
-        ("src/lib.rs", "mod app; mod http; mod resp; mod store; mod wal; mod model; mod raft;");
+    const WAL: &str = "src/storage/wal.rs";
+    const INDEX: &str = "src/engine/store/index.rs";
+    const RESP: &str = "src/api/resp.rs";
 
-    fn found(file: &str, text: &str) -> Vec<String> {
-        let mut files = vec![
-            LIB,
-            ("src/app.rs", ""),
-            ("src/http/mod.rs", "pub mod api;"),
-            ("src/http/api.rs", "pub struct Api;"),
-            ("src/resp.rs", ""),
-            ("src/store/mod.rs", "mod index; pub use index::Index;"),
-            ("src/store/index.rs", "pub struct Index;"),
-            ("src/wal.rs", "pub struct Wal;"),
-            ("src/model.rs", "pub struct Key;"),
-            ("src/raft.rs", ""),
-        ];
-        files.retain(|(name, _)| *name != file);
-        files.push((file, text));
-        check(&Project::planted(&files)).iter().map(ToString::to_string).collect()
+    const LIB: &str = "mod api; mod engine; mod model; mod platform; mod raft; mod service; mod storage;";
+
+    const SOUND: [(&str, &str); 15] = [
+        ("src/lib.rs", LIB),
+        ("src/api/mod.rs", "pub mod http; pub mod resp;"),
+        ("src/api/http/mod.rs", "pub mod routes;"),
+        ("src/api/http/routes.rs", "pub struct Api;"),
+        (RESP, ""),
+        ("src/engine/mod.rs", "pub mod store;"),
+        ("src/engine/store/mod.rs", "mod index; pub use index::Index;"),
+        (INDEX, "pub struct Index;"),
+        ("src/model/mod.rs", "pub struct Key;"),
+        ("src/platform/mod.rs", "pub mod net;"),
+        ("src/platform/net.rs", ""),
+        ("src/raft.rs", "pub struct Status;"),
+        ("src/service.rs", "pub use crate::raft::Status; pub fn g() {}"),
+        ("src/storage/mod.rs", "pub mod wal;"),
+        (WAL, "pub struct Wal;"),
+    ];
+
+    /// The violations of a sound crate in which these files are replaced.
+    fn found(files: &[(&str, &str)]) -> Vec<String> {
+        check(&Project::planted(&[&SOUND, files].concat())).iter().map(ToString::to_string).collect()
     }
 
     #[test]
-    fn the_planted_house_is_sound() {
-        assert_eq!(found("src/model.rs", "pub struct Key;"), Vec::<String>::new());
-        assert_eq!(
-            found("src/raft.rs", "use crate::{store::Index, wal::Wal, model::*};"),
-            Vec::<String>::new()
-        );
+    fn the_planted_crate_is_sound() {
+        assert_eq!(found(&[]), Vec::<String>::new());
+        let imports = "use crate::{engine::store::Index, storage::wal::Wal, model::*};";
+        assert_eq!(found(&[("src/raft.rs", imports)]), Vec::<String>::new());
     }
 
     #[test]
     fn an_import_from_above_is_found() {
-        let expected = ["src/wal.rs:2: `crate::raft`: wal may not import from raft"];
-        assert_eq!(found("src/wal.rs", "pub struct Wal;\nuse crate::raft;"), expected);
+        let expected = ["src/storage/wal.rs:2: `crate::raft`: wal may not import from raft"];
+        assert_eq!(found(&[(WAL, "pub struct Wal;\nuse crate::raft;")]), expected);
     }
 
     #[test]
-    fn an_import_from_a_forbidden_floor_below_is_found() {
-        let expected = ["src/store/index.rs:1: `crate::wal::Wal::new`: store may not import from wal"];
-        assert_eq!(found("src/store/index.rs", "fn f() { crate::wal::Wal::new() }"), expected);
-        let expected = ["src/wal.rs:1: `crate::model::Key`: wal may not import from model"];
-        assert_eq!(
-            found("src/wal.rs", "pub struct Wal; use crate::{model::{self, Key}};"),
-            ["src/wal.rs:1: `crate::model`: wal may not import from model", expected[0],]
-        );
+    fn an_import_from_a_forbidden_layer_below_is_found() {
+        let expected =
+            ["src/engine/store/index.rs:1: `crate::platform::net::serve`: store may not import from net"];
+        assert_eq!(found(&[(INDEX, "fn f() { crate::platform::net::serve() }")]), expected);
+        let expected = [
+            "src/storage/wal.rs:1: `crate::model`: wal may not import from model",
+            "src/storage/wal.rs:1: `crate::model::Key`: wal may not import from model",
+        ];
+        assert_eq!(found(&[(WAL, "pub struct Wal; use crate::{model::{self, Key}};")]), expected);
     }
 
     #[test]
     fn a_front_end_may_not_import_another() {
-        let expected = ["src/resp.rs:1: `super::http::api::Api`: resp may not import from http"];
-        assert_eq!(found("src/resp.rs", "use super::http::api::Api;"), expected);
+        let expected = ["src/api/resp.rs:1: `super::http::routes::Api`: resp may not import from http"];
+        assert_eq!(found(&[(RESP, "use super::http::routes::Api;")]), expected);
     }
 
     #[test]
     fn connections_know_neither_protocols_nor_operations() {
         let files = [
-            ("src/lib.rs", "mod http; mod net; mod service;"),
-            ("src/http.rs", "use crate::net; fn f() { net::serve(super::service::g()) }"),
+            (RESP, "use crate::platform::net; fn f() { net::serve(crate::service::g()) }"),
             (
-                "src/net.rs",
-                "pub fn serve() { tracing::warn!(\"{}\", crate::http::f()); }\nuse crate::service::g;",
+                "src/platform/net.rs",
+                "pub fn serve() { tracing::warn!(\"{}\", crate::api::resp::f()); }\nuse crate::service::g;",
             ),
-            ("src/service.rs", "pub fn g() {}"),
         ];
-        let violations = check(&Project::planted(&files));
         let expected = [
-            "src/net.rs:2: `crate::service::g`: net may not import from service",
-            "src/net.rs:1: `crate::http::f`: net may not import from http",
+            "src/platform/net.rs:2: `crate::service::g`: net may not import from service",
+            "src/platform/net.rs:1: `crate::api::resp::f`: net may not import from resp",
         ];
-        assert_eq!(violations.iter().map(ToString::to_string).collect::<Vec<_>>(), expected);
+        assert_eq!(found(&files), expected);
     }
 
     #[test]
     fn a_reexport_does_not_hide_the_layer() {
-        let lib = "mod app; mod http; mod resp; mod store; mod wal; mod model; mod raft; pub use wal::Wal;";
-        let files =
-            [("src/lib.rs", lib), ("src/wal.rs", "pub struct Wal;"), ("src/store/mod.rs", "use crate::Wal;")];
-        let violations = check(&Project::planted(&files));
-        assert_eq!(violations.len(), 1, "{violations:?}");
-        assert_eq!(violations[0].what, "`crate::Wal`: store may not import from wal");
+        let lib = format!("{LIB} pub use storage::wal::Wal;");
+        let found = found(&[("src/lib.rs", &lib), (INDEX, "use crate::Wal;")]);
+        assert_eq!(found[0], "src/engine/store/index.rs:1: `crate::Wal`: store may not import from wal");
     }
 
     #[test]
     fn a_layer_may_hand_on_what_it_may_import() {
-        let files = [
-            ("src/lib.rs", "mod http; mod service; mod raft;"),
-            ("src/service.rs", "pub use crate::raft::Status;"),
-            ("src/raft.rs", "pub struct Status;"),
-            ("src/http.rs", "use crate::service::Status;\nuse crate::raft::Status as Direct;"),
-        ];
-        let violations = check(&Project::planted(&files));
-        let expected = ["src/http.rs:2: `crate::raft::Status`: http may not import from raft"];
-        assert_eq!(violations.iter().map(ToString::to_string).collect::<Vec<_>>(), expected);
+        let imports = "use crate::service::Status;\nuse crate::raft::Status as Direct;";
+        let expected = ["src/api/resp.rs:2: `crate::raft::Status`: resp may not import from raft"];
+        assert_eq!(found(&[(RESP, imports)]), expected);
     }
 
     #[test]
-    fn a_layer_without_a_row_is_found() {
-        let found = found("src/utils.rs", "");
-        assert_eq!(found, ["src/utils.rs:1: the layer utils is not in the table"]);
+    fn a_file_without_a_layer_is_found() {
+        for file in ["src/utils.rs", "src/wal.rs", "src/storage/utils.rs", "src/engine/wal/mod.rs"] {
+            assert_eq!(found(&[(file, "")]), [format!("{file}:1: this file is in no layer of the table")]);
+        }
     }
 
     #[test]
     fn comments_strings_and_tests_do_not_count() {
         let text = "//! [`crate::raft`]\n/* crate::raft */ const X: &str = \"crate::raft\";\n\
                     #[cfg(test)]\nmod tests { use crate::raft; }\npub struct Wal;";
-        assert_eq!(found("src/wal.rs", text), Vec::<String>::new());
+        assert_eq!(found(&[(WAL, text)]), Vec::<String>::new());
     }
 }

@@ -3,10 +3,11 @@
 use crate::project::{Project, Violation};
 
 /// The codecs, the store and the table of levels. The compiler keeps `Feature` inside the store.
-const READERS: [&str; 4] = ["src/model/codec/", "src/model/level.rs", "src/snapshot/", "src/store/"];
+const READERS: [&str; 4] =
+    ["src/model/codec/", "src/model/level.rs", "src/storage/snapshot/", "src/engine/store/"];
 
 /// Views evaluate commands, which they do only from the floor on.
-const VIEWS: &str = "src/store/view/";
+const VIEWS: &str = "src/engine/store/view/";
 
 pub(crate) fn check(project: &Project) -> Vec<Violation> {
     let mut violations = Vec::new();
@@ -47,9 +48,13 @@ mod tests {
     #[test]
     fn an_old_level_is_found_outside_the_readers() {
         let (old, floor) = ("const A: Level = Level::TAGS;", "const A: Level = Level::FLOOR;");
-        let files =
-            [("src/a.rs", old), ("src/b.rs", floor), ("src/store/a.rs", old), ("src/store/view/a.rs", old)];
+        let files = [
+            ("src/a.rs", old),
+            ("src/b.rs", floor),
+            ("src/engine/store/a.rs", old),
+            ("src/engine/store/view/a.rs", old),
+        ];
         let found: Vec<_> = check(&Project::planted(&files)).into_iter().map(|found| found.file).collect();
-        assert_eq!(found, ["src/a.rs", "src/store/view/a.rs"]);
+        assert_eq!(found, ["src/a.rs", "src/engine/store/view/a.rs"]);
     }
 }

@@ -39,7 +39,7 @@ fn check(rule: fn(&Project) -> Vec<Violation>) {
 }
 
 #[test]
-fn modules_import_only_from_floors_below() {
+fn modules_import_only_from_layers_below() {
     check(layers::check);
 }
 

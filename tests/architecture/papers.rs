@@ -1,12 +1,12 @@
 //! The pages in `docs/tables` are generated from the code. `UPDATE_GOLDEN=1` writes them anew.
 
-use kvorum::config::{KEYS, Key};
-use kvorum::telemetry::metrics::{METRICS, Metric};
+use kvorum::platform::telemetry::metrics::{METRICS, Metric};
+use kvorum::server::config::{KEYS, Key};
 
 use crate::project::{Project, Violation};
 
 const TABLES: &str = "docs/tables";
-const METRICS_SOURCES: &str = "src/telemetry/metrics/";
+const METRICS_SOURCES: &str = "src/platform/telemetry/metrics/";
 const EXIT_CODES_SOURCE: &str = "src/cli/mod.rs";
 
 const NOTICE: &str = "<!-- `UPDATE_GOLDEN=1 cargo test --test architecture` generates this page. -->";
@@ -117,9 +117,9 @@ mod tests {
     #[test]
     fn a_metric_outside_the_table_or_its_folder_is_found() {
         let found = |file, text| check_metrics(&Project::planted(&[(file, text)])).len();
-        assert_eq!(found("src/telemetry/metrics/table.rs", "const A: &str = \"kvorum_keys\";"), 0);
-        assert_eq!(found("src/telemetry/metrics/table.rs", "const A: &str = \"kvorum_values\";"), 1);
-        assert_eq!(found("src/store/a.rs", "const A: &str = \"kvorum_keys\"; // \"kvorum_x\""), 1);
-        assert_eq!(found("src/store/a.rs", "const A: &str = \"kvorum_Keys kvorum_\";"), 0);
+        assert_eq!(found("src/platform/telemetry/metrics/table.rs", "const A: &str = \"kvorum_keys\";"), 0);
+        assert_eq!(found("src/platform/telemetry/metrics/table.rs", "const A: &str = \"kvorum_values\";"), 1);
+        assert_eq!(found("src/engine/store/a.rs", "const A: &str = \"kvorum_keys\"; // \"kvorum_x\""), 1);
+        assert_eq!(found("src/engine/store/a.rs", "const A: &str = \"kvorum_Keys kvorum_\";"), 0);
     }
 }

@@ -12,6 +12,7 @@ use std::path::Path as FilePath;
 use std::thread;
 
 use crate::syntax::{Path, Source, Use};
+use crate::table::place_of;
 
 /// One broken rule at one place.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -176,7 +177,7 @@ impl Project {
         here.extend(path.inside.iter().cloned());
         let absolute = self.absolute(&here, path)?;
         let to = self.follow(&absolute, 0)?;
-        let layer = absolute.get(..1).and_then(|first| self.modules.get(first));
+        let layer = [2, 1].into_iter().find_map(|depth| self.modules.get(absolute.get(..depth)?));
         Some((layer_of(layer.unwrap_or(&to)).into(), to))
     }
 
@@ -260,10 +261,9 @@ fn children_of(file: &str, is_root: bool) -> String {
     }
 }
 
-/// The folder or file directly below src/ that a file belongs to: `store`, `clock`, `main`.
+/// The layer that a file belongs to: `store`, `raft`, `main`.
 pub(crate) fn layer_of(file: &str) -> &str {
-    let below = file.strip_prefix("src/").unwrap_or(file);
-    below.split_once('/').map_or(below.trim_end_matches(".rs"), |(folder, _)| folder)
+    place_of(file).1
 }
 
 fn read(root: &FilePath, name: &str, files: &mut BTreeMap<String, String>) {

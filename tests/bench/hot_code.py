@@ -17,7 +17,7 @@ import tempfile
 from collections.abc import Iterator
 
 HERE = pathlib.Path(__file__).resolve().parent
-SCRIPT = HERE.parent.parent / ".cargo/hot_code.ld"
+SCRIPT = HERE.parent.parent / "src/build/hot_code.ld"
 
 # Rarer functions would only make the hot code larger.
 MIN_SAMPLES = 4

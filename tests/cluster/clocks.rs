@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::thread::JoinHandle;
 
-use kvorum::clock::{Clock, SystemClock};
+use kvorum::platform::clock::{Clock, SystemClock};
 use serde_json::json;
 
 use crate::harness::cluster::{Cluster, leader_of, serves, settled};

@@ -8,16 +8,15 @@ use std::path::Path;
 use std::sync::mpsc::{Receiver, channel};
 use std::sync::{Arc, LazyLock};
 
-use kvorum::disk::Real;
-use kvorum::kubernetes::{ApiServer, Config, Pod};
+use kvorum::platform::disk::Real;
+use kvorum::server::kubernetes::{ApiServer, Config, Pod};
 use rustls::{ServerConnection, StreamOwned};
 use tokio::runtime::Runtime;
 
 use crate::followed::{Followers, await_unapplied, fill};
-use crate::harness::PATIENCE;
 use crate::harness::authority::{Authority, server_config};
 use crate::harness::cluster::{Cluster, await_ready, keys};
-use crate::harness::wait_for_value;
+use crate::harness::{PATIENCE, wait_for_value};
 
 const SET: &str = r#"{"metadata":{"name":"kv"},"spec":{"replicas":3}}"#;
 

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Output;
 
-use kvorum::disk::Real;
+use kvorum::platform::disk::Real;
 use kvorum::raft::snapshot;
 use serde_json::{Value, json};
 

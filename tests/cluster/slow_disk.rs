@@ -4,7 +4,7 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use kvorum::disk::{Disk, Real};
+use kvorum::platform::disk::{Disk, Real};
 
 use super::load::{Load, nothing_is_lost};
 use crate::harness::cluster::{Cluster, cluster, id, leader_of, one_history, settled, term};

@@ -7,11 +7,11 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use kvorum::clock::SystemClock;
-use kvorum::disk::Faulty;
 use kvorum::model::{Command, Condition, Expiry, Key, Transaction};
+use kvorum::platform::clock::SystemClock;
+use kvorum::platform::disk::Faulty;
 use kvorum::raft::{Config, Node, Options, PeerConfig};
-use kvorum::wal;
+use kvorum::storage::wal;
 use tokio::time::{Instant, interval, timeout};
 
 /// Longest wait for anything.

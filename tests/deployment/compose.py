@@ -80,8 +80,8 @@ def check_every_setting():
     manual = (ROOT / "docs/tables/settings.md").read_text()
     keys = re.findall(r"(?m)^\| `(\w+)\.(\w+)` \|", manual)
     names = {f"KVORUM_{section}__{key}".upper() for section, key in keys}
-    names |= set(re.findall(r'"(KVORUM_[A-Z_]*[A-Z])"', (ROOT / "src/config/load.rs").read_text()))
-    otlp = (ROOT / "src/telemetry/otlp/settings.rs").read_text().split("#[cfg(test)]")[0]
+    names |= set(re.findall(r'"(KVORUM_[A-Z_]*[A-Z])"', (ROOT / "src/server/config/load.rs").read_text()))
+    otlp = (ROOT / "src/platform/telemetry/otlp/settings.rs").read_text().split("#[cfg(test)]")[0]
     names |= set(re.findall(r'"(OTEL_[A-Z_]*[A-Z])"', otlp)) - {"OTEL_LOGS_EXPORTER"}
     # The command `docker` sets this one itself, which hides the line of a file.
     assert "a=b" in checkout(OTEL_RESOURCE_ATTRIBUTES="a=b")["kvorum-2"]["environment"]["OTEL_RESOURCE_ATTRIBUTES"]

@@ -8,12 +8,14 @@ use std::net::{Ipv4Addr, SocketAddr, TcpStream};
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
-use kvorum::clock::SystemClock;
-use kvorum::disk::Faulty;
+use kvorum::api::resp;
 use kvorum::model::Settings;
+use kvorum::platform::clock::SystemClock;
+use kvorum::platform::disk::Faulty;
 use kvorum::raft::{Node, Options};
+use kvorum::service;
 use kvorum::service::{Gate, Kv};
-use kvorum::{resp, service, wal};
+use kvorum::storage::wal;
 use tokio::runtime::Runtime;
 
 /// The maximum wait for a reply.

@@ -4,8 +4,8 @@ use std::ffi::OsString;
 use std::os::unix::ffi::OsStringExt;
 use std::path::Path;
 
-use kvorum::config::{Sources, load};
-use kvorum::disk::Faulty;
+use kvorum::platform::disk::Faulty;
+use kvorum::server::config::{Sources, load};
 
 /// A file, and behind a line of three dashes variables, one a line.
 pub fn check(bytes: &[u8]) -> bool {

@@ -6,7 +6,7 @@
 //! 1..      the document
 //! ```
 
-use kvorum::http::Document;
+use kvorum::api::http::Document;
 use kvorum::model::limits::MAX_TRANSACTION_COMMANDS;
 
 /// A byte of choices and a document.

@@ -2,8 +2,8 @@
 //! apply, whatever its content.
 
 use bytes::Bytes;
+use kvorum::engine::store::{Effects, Store};
 use kvorum::model::{Command, Condition, Expiry, Key, Settings, Timestamp, Transaction, codec};
-use kvorum::store::{Effects, Store};
 
 /// Any bytes.
 pub fn check(bytes: &[u8]) -> bool {

@@ -1,6 +1,6 @@
 //! The head of a request: the target on the first line, a header on each further one.
 
-use kvorum::http::Head;
+use kvorum::api::http::Head;
 use kvorum::model::limits::{MAX_DEADLINE_MS, MAX_KEY_BYTES};
 use kvorum::model::{Condition, Version};
 use kvorum::service::Precondition;

@@ -1,7 +1,7 @@
 //! Requests of Redis clients. The first byte sets the size of the pieces in which the other bytes arrive.
 
 use bytes::BytesMut;
-use kvorum::resp::{Parser, Requests, Violation};
+use kvorum::api::resp::{Parser, Requests, Violation};
 
 /// The words of all requests, and the violation that ended them, if any.
 fn read(bytes: &[u8], size: usize) -> (Vec<Vec<Vec<u8>>>, Option<Violation>) {

@@ -8,10 +8,10 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use kvorum::disk::Faulty;
+use kvorum::engine::store::{Effects, Store};
 use kvorum::model::{Command, Condition, Expiry, Key, Query, Timestamp, Transaction};
+use kvorum::platform::disk::Faulty;
 use kvorum::raft::snapshot::{Folder, verify};
-use kvorum::store::{Effects, Store};
 use xxhash_rust::xxh3::xxh3_128;
 
 const DIR: &str = "/data/snapshots";

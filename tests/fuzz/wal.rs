@@ -12,8 +12,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use kvorum::disk::Faulty;
-use kvorum::wal::{Config, Error, GroupState, Identity, LogId, Wal, inspect, is_blank, verify};
+use kvorum::platform::disk::Faulty;
+use kvorum::storage::wal::{Config, Error, GroupState, Identity, LogId, Wal, inspect, is_blank, verify};
 
 const GOLDEN: &str = include_str!("../golden/wal_segments.txt");
 const DIR: &str = "/data/wal";

@@ -17,7 +17,7 @@ const HEADER: &str = "\
 /// Goal: the checked-in message types are those of the descriptor.
 #[test]
 fn the_messages_match_the_descriptor() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/grpc");
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/api/grpc");
     let out = tempfile::tempdir().unwrap();
     let mut config = prost_build::Config::new();
     config.file_descriptor_set_path(folder.join("descriptor.binpb")).skip_protoc_run();

@@ -5,8 +5,8 @@ use std::process::Command;
 use std::time::Duration;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
-use kvorum::disk::Faulty;
 use kvorum::model::{Answer, Key, Principal, Query};
+use kvorum::platform::disk::Faulty;
 use kvorum::raft::{Consistency, Node};
 use percent_encoding::percent_decode_str;
 use serde_json::{Value, json};

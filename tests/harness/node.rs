@@ -288,7 +288,7 @@ fn prepared(command: Command, what: &str, directory: &Path, settings: &[(&str, &
 
 fn spawn(command: Command, what: &str, directory: &Path, settings: &[(&str, &str)]) -> (Child, Log) {
     // The connections of parallel tests exceed the usual soft limit of 1,024.
-    kvorum::config::raise_open_files();
+    kvorum::server::config::raise_open_files();
     let mut command = prepared(command, what, directory, settings);
     command.stderr(Stdio::piped());
     let mut child = command.spawn().expect("the program runs");

@@ -11,7 +11,7 @@ const PORTS: Range<u16> = 10_000..20_000;
 /// Reserves a TCP port until this process ends, also while no node listens on it.
 pub(crate) fn free_port() -> SocketAddr {
     // Each port keeps a socket open, and a test binary may take more than the usual soft limit of 1,024.
-    kvorum::config::raise_open_files();
+    kvorum::server::config::raise_open_files();
     let mut addresses = PORTS.map(|port| SocketAddr::from(([127, 0, 0, 1], port)));
     let (address, lock) =
         addresses.find_map(|address| Some((address, reserve(address)?))).expect("a free port");

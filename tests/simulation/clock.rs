@@ -4,8 +4,8 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, AtomicU32, AtomicU64, Ordering};
 
-use kvorum::clock::Clock;
 use kvorum::model::Timestamp;
+use kvorum::platform::clock::Clock;
 use tokio::time::{Duration, Instant};
 
 /// Right wall time when a simulation begins.

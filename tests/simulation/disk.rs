@@ -8,7 +8,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use kvorum::disk::{Disk, Faulty, File, Lock, LockError, Space};
+use kvorum::platform::disk::{Disk, Faulty, File, Lock, LockError, Space};
 use parking_lot::Mutex;
 use tokio::sync::mpsc;
 use tokio::time::Duration;

@@ -4,9 +4,10 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
 
-use kvorum::disk::{Disk, Faulty};
+use kvorum::platform::disk::{Disk, Faulty};
+use kvorum::raft;
 use kvorum::raft::{Failure, Node, OpenError, Options, PeerConfig, Retired, SnapshotConfig, YieldPolicy};
-use kvorum::{raft, wal};
+use kvorum::storage::wal;
 use parking_lot::Mutex;
 use tokio::time::{Duration, Instant};
 use tokio_util::sync::CancellationToken;

@@ -5,10 +5,10 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use kvorum::clock::SystemClock;
-use kvorum::disk::{Disk, Faulty};
+use kvorum::platform::clock::SystemClock;
+use kvorum::platform::disk::{Disk, Faulty};
 use kvorum::raft::Node;
-use kvorum::wal::{self, GroupState, Kind, LogId, Vote, Wal};
+use kvorum::storage::wal::{self, GroupState, Kind, LogId, Vote, Wal};
 use tokio::time::{Duration, sleep};
 
 use crate::harness::series::series;

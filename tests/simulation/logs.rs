@@ -12,9 +12,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use kvorum::disk::Faulty;
 use kvorum::model::codec;
-use kvorum::wal::{self, Identity, Kind, Wal};
+use kvorum::platform::disk::Faulty;
+use kvorum::storage::wal::{self, Identity, Kind, Wal};
 use parking_lot::Mutex;
 
 use crate::history::History;

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
-use kvorum::net::Stream;
+use kvorum::platform::net::Stream;
 use kvorum::service::{Config, Gate, Kv};
 use tokio::io::{
     AsyncBufRead, AsyncBufReadExt, AsyncRead, AsyncWrite, AsyncWriteExt, BufReader, DuplexStream, ReadBuf,
@@ -55,7 +55,7 @@ impl Connection {
     /// A connection to the service of a process.
     pub(crate) fn through(gate: Arc<Gate>, over: CancellationToken) -> Connection {
         let (near, far) = duplex(BUFFER_BYTES);
-        let serving = kvorum::resp::serve_connection(Socket(BufReader::new(far)), gate);
+        let serving = kvorum::api::resp::serve_connection(Socket(BufReader::new(far)), gate);
         tokio::spawn(over.clone().run_until_cancelled_owned(serving));
         Connection { stream: BufReader::new(near), over }
     }

@@ -5,8 +5,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use kvorum::disk::Faulty;
 use kvorum::model::{Command, Key, Outcome, Principal, Query, Transaction};
+use kvorum::platform::disk::Faulty;
 use kvorum::raft::Consistency;
 use tokio::time::{Duration, Instant};
 

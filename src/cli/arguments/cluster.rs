@@ -9,8 +9,8 @@ use serde_json::{Map, Value};
 use super::accounts::Login;
 use super::home::Home;
 use super::server::Server;
-use crate::config::Size;
 use crate::model::{Policy, Setting, SettingType};
+use crate::server::config::Size;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Cluster {

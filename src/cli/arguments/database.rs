@@ -7,7 +7,7 @@ use clap::Args;
 use super::server::Server;
 use crate::cli::key;
 use crate::model::{self, InvalidDatabase};
-use crate::text::trim;
+use crate::platform::text::trim;
 
 #[derive(Args, Clone, Copy, Debug)]
 pub(crate) struct Database {

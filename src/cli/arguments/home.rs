@@ -7,9 +7,9 @@ use std::sync::Arc;
 use clap::builder::{PathBufValueParser, PossibleValue, StringValueParser, TypedValueParser};
 use clap::{Arg, Args, Command, ValueHint};
 
-use crate::config::{KEYS, RedisServer};
-use crate::disk::Real;
+use crate::platform::disk::Real;
 use crate::raft::is_first_start;
+use crate::server::config::{KEYS, RedisServer};
 
 /// The sources of settings. Flags override the environment, which overrides the file.
 #[derive(Args, Clone, Debug, Default)]

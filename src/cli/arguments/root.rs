@@ -19,9 +19,9 @@ pub(crate) use super::server::Server;
 use super::shard::Shard;
 use super::units::{Lengths, Time};
 use super::watch::Watch;
-use crate::bench::Mix;
 use crate::cli::time::TimeToLive;
 use crate::raft::Lifetimes;
+use crate::tools::bench::Mix;
 
 /// A replicated, Redis-compatible in-memory key-value store. Runs a node if no command is given.
 #[derive(Debug, Parser)]

@@ -9,8 +9,8 @@ use hyper::Uri;
 
 use super::home;
 use crate::cli::exit::{Exit, Failure};
-use crate::client::TlsFiles;
-use crate::text::{redact, shell_quoted, shell_word, trim};
+use crate::platform::text::{redact, shell_quoted, shell_word, trim};
+use crate::tools::client::TlsFiles;
 
 const DEFAULT_URL: &str = "http://127.0.0.1:8080";
 

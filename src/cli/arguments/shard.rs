@@ -8,7 +8,7 @@ use super::database;
 use super::server::Server;
 use super::units::Time;
 use crate::cli::key;
-use crate::config::Size;
+use crate::server::config::Size;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Shard {

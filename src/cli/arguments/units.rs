@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::str::FromStr;
 use std::time::Duration;
 
-use crate::text::{parse_millis, parse_size};
+use crate::platform::text::{parse_millis, parse_size};
 
 /// Longest value of a load.
 const MAX_VALUE_BYTES: u64 = 64 << 20;

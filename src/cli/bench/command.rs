@@ -5,11 +5,11 @@ use tokio::runtime::Builder;
 use super::plan::plan;
 use super::progress;
 use super::report::Report;
-use crate::bench::{self, EarlyEnd, Error, Measured, Plan, urls};
 use crate::cli::arguments::root::Bench;
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::terminal::interrupt::Interrupt;
 use crate::cli::terminal::output;
+use crate::tools::bench::{self, EarlyEnd, Error, Measured, Plan, urls};
 
 /// Runs the load and prints the results.
 pub(in crate::cli) fn run(bench: &Bench) -> Result<Exit, Failure> {

@@ -3,12 +3,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::auth::Hidden;
-use crate::bench::{self, Common, End, MAX_CONNECTIONS, Plan, Target, Workload};
 use crate::cli::arguments::keys::Consistency;
 use crate::cli::arguments::root::{Bench, Protocol};
 use crate::cli::client::tokens;
 use crate::cli::exit::{Exit, Failure};
+use crate::platform::auth::Hidden;
+use crate::tools::bench::{self, Common, End, MAX_CONNECTIONS, Plan, Target, Workload};
 
 /// Duration of a run without the option.
 const DEFAULT_DURATION: Duration = Duration::from_secs(10);

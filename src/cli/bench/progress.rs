@@ -2,7 +2,7 @@
 
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
 
-use crate::bench::{End, PROGRESS_INTERVAL, Progress};
+use crate::tools::bench::{End, PROGRESS_INTERVAL, Progress};
 
 /// The bar of one phase. Dropping it clears the line.
 pub(super) fn bar(name: &'static str, end: End) -> Progress {

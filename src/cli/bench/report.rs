@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use serde_json::{Map, Value, json};
 
-use crate::bench::{Latencies, Operation, Tally};
 use crate::cli::terminal::figures::grouped;
+use crate::tools::bench::{Latencies, Operation, Tally};
 
 /// The results of a run.
 pub(super) struct Report<'a> {
@@ -154,7 +154,7 @@ fn bytes(count: f64) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::bench::Ending;
+    use crate::tools::bench::Ending;
 
     /// Goal: the text has all results in a form that people can read.
     #[test]

@@ -8,7 +8,7 @@ use hyper::body::{Body as _, Incoming};
 use hyper::{Request, Response};
 use tokio::runtime::{Builder, Runtime};
 
-use crate::http_client::{NoResponse, Pool, PoolOptions, cause, erased};
+use crate::platform::http_client::{NoResponse, Pool, PoolOptions, cause, erased};
 
 /// The body of a response, which arrives as it is read. Reading fails if it ends before its announced length.
 pub(super) struct Body {

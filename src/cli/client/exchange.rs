@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::terminal::output;
-use crate::text::readable_duration;
+use crate::platform::text::readable_duration;
 
 /// How servers of all versions begin to report a wrong path. It has the code of a missing key, but a script must not
 /// take a wrong `--url` for one.

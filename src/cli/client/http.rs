@@ -20,8 +20,8 @@ use super::{local, tokens};
 use crate::cli::arguments::keys::Consistency;
 use crate::cli::arguments::root::Server;
 use crate::cli::exit::{Exit, Failure};
-use crate::client::{TlsFiles, encoded};
-use crate::http_client::{NoResponse, PoolOptions};
+use crate::platform::http_client::{NoResponse, PoolOptions};
+use crate::tools::client::{TlsFiles, encoded};
 
 /// Longest time to connect.
 const CONNECT: Duration = Duration::from_secs(5);

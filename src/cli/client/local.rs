@@ -4,7 +4,7 @@ use std::os::unix::net::UnixStream;
 use std::path::Path;
 
 use crate::cli::exit::{Exit, Failure};
-use crate::disk::connect_at;
+use crate::platform::disk::connect_at;
 use crate::raft::ADMIN_SOCKET;
 
 /// Whether a node listens to the socket in `directory`.

@@ -11,12 +11,12 @@ use std::path::{Path, PathBuf};
 
 use serde_json::{Map, Value};
 
-use crate::auth::Presented;
 use crate::cli::arguments::server::Server;
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::terminal::input;
-use crate::disk::{self, Disk, Real};
-use crate::text;
+use crate::platform::auth::Presented;
+use crate::platform::disk::{self, Disk, Real};
+use crate::platform::text;
 
 const FILE: &str = "tokens.json";
 

@@ -5,7 +5,6 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 
-use crate::certificate::date;
 use crate::cli::arguments::accounts::{Audit, Grants, Login, PasswordSource, Role, Token, User};
 use crate::cli::arguments::server::Server;
 use crate::cli::client::exchange::{Answer, Call};
@@ -14,10 +13,11 @@ use crate::cli::client::tokens;
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::terminal::output::{self, Table};
 use crate::cli::terminal::password::{self, Entered};
-use crate::client::encoded;
-use crate::disk::{self, Disk, Real};
 use crate::model::Timestamp;
-use crate::text::shell_quoted;
+use crate::platform::certificate::date;
+use crate::platform::disk::{self, Disk, Real};
+use crate::platform::text::shell_quoted;
+use crate::tools::client::encoded;
 
 /// Runs a `user` command.
 pub(crate) fn user(command: &User) -> Result<Exit, Failure> {

@@ -7,6 +7,7 @@ use serde_json::json;
 use tokio::runtime::Builder;
 use tokio::task::spawn_blocking;
 
+use crate::api::http::AnalysisBody;
 use crate::cli::arguments::analyze::Analyze;
 use crate::cli::client::exchange::Call;
 use crate::cli::client::http::call;
@@ -16,11 +17,10 @@ use crate::cli::terminal::figures::{Unit, grouped, shown};
 use crate::cli::terminal::interrupt::Interrupt;
 use crate::cli::terminal::output::{self, Table};
 use crate::cli::terminal::progress::Progress;
-use crate::client::encoded;
-use crate::http::AnalysisBody;
 use crate::model::{Class, Database};
+use crate::platform::text::shell_quoted;
 use crate::service::{Analysis, MAX_PREFIXES, Usage, protect_command};
-use crate::text::shell_quoted;
+use crate::tools::client::encoded;
 
 /// Analyzes a database. After Ctrl-C it prints the keys that it has read so far.
 pub(crate) fn analyze(options: &Analyze) -> Result<Exit, Failure> {

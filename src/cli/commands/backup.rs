@@ -22,12 +22,12 @@ use crate::cli::arguments::root::{Recover, Restore};
 use crate::cli::exit::{Exit, Failure, of_open};
 use crate::cli::terminal::progress::Progress;
 use crate::cli::terminal::{input, output};
-use crate::clock::{Clock, SystemClock};
-use crate::disk::{Disk, File, Real, TEMPORARY};
 use crate::model::{ClockOffset, ShardId};
+use crate::platform::clock::{Clock, SystemClock};
+use crate::platform::disk::{Disk, File, Real, TEMPORARY};
+use crate::platform::text::shell_word;
 use crate::raft::{self, Moment};
-use crate::snapshot;
-use crate::text::shell_word;
+use crate::storage::snapshot;
 
 /// The file is synced each time after this many bytes, so that the last sync is short.
 const SYNC_BYTES: u64 = 8 << 20;
@@ -196,7 +196,7 @@ pub(crate) fn restore(restore: &Restore) -> Result<Exit, Failure> {
 fn reject_rdb(file: &Path) -> Result<(), Failure> {
     let mut start = [0; 6];
     if Real.open_read(file).and_then(|opened| opened.read_at(0, &mut start)).is_ok()
-        && crate::rdb::is_rdb(&start)
+        && crate::engine::rdb::is_rdb(&start)
     {
         let name = shell_word(file);
         let advice =

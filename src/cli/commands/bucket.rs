@@ -7,13 +7,13 @@ use serde_json::json;
 
 use super::download::Request;
 use super::files::{about_snapshot, failed, location, of_snapshot};
-use crate::bucket::{Folder, Location, Name, Retention, Upload};
 use crate::cli::arguments::backup::Backup;
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::terminal::figures::{Unit, shown};
 use crate::cli::terminal::output::{self, Table};
-use crate::clock::{Clock, SystemClock};
-use crate::snapshot;
+use crate::platform::clock::{Clock, SystemClock};
+use crate::storage::bucket::{Folder, Location, Name, Retention, Upload};
+use crate::storage::snapshot;
 
 pub(crate) fn backup(backup: &Backup) -> Result<Exit, Failure> {
     match location(&backup.file)? {

@@ -8,12 +8,12 @@ use rcgen::{
     KeyUsagePurpose, date_time_ymd,
 };
 
-use crate::certificate::{Certificate, Pem, date};
 use crate::cli::arguments::generate::Certificates;
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::terminal::output;
-use crate::clock::{Clock, SystemClock};
-use crate::disk::{self, Disk, Real};
+use crate::platform::certificate::{Certificate, Pem, date};
+use crate::platform::clock::{Clock, SystemClock};
+use crate::platform::disk::{self, Disk, Real};
 
 /// How long a node's certificate holds.
 const CERTIFICATE_TIME: Duration = Duration::from_secs(365 * 86_400);

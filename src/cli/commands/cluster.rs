@@ -9,7 +9,7 @@ use crate::cli::client::http::document;
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::terminal::figures::{self, text};
 use crate::cli::terminal::output::{self, Table};
-use crate::text::latency;
+use crate::platform::text::latency;
 
 /// Runs a `cluster` command.
 pub(crate) fn run(command: &Cluster) -> Result<Exit, Failure> {

@@ -14,8 +14,8 @@ use crate::cli::client::exchange::Call;
 use crate::cli::client::http::{call, document, path};
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::terminal::output;
-use crate::clock::Stopwatch;
 use crate::model::code::Code;
+use crate::platform::clock::Stopwatch;
 
 const VALUE: &[u8] = b"written";
 

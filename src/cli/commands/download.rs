@@ -11,10 +11,10 @@ use crate::cli::client::local::is_there;
 use crate::cli::exit::{Exit, Failure, of_open};
 use crate::cli::terminal::output;
 use crate::cli::terminal::progress::Progress;
-use crate::disk::Real;
 use crate::model::ClockOffset;
+use crate::platform::disk::Real;
 use crate::raft::{LastState, OpenError};
-use crate::snapshot::Sending;
+use crate::storage::snapshot::Sending;
 
 /// Length of a piece on its way to the file.
 const PIECE_BYTES: usize = 128 << 10;

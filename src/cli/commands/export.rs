@@ -16,11 +16,11 @@ use crate::cli::key;
 use crate::cli::terminal::figures::grouped;
 use crate::cli::terminal::output;
 use crate::cli::terminal::progress::Progress;
-use crate::disk::{Real, create_shared};
+use crate::engine::rdb::{Dialect, Writer};
+use crate::engine::store::Collection;
 use crate::model::{ClockOffset, HashSlot};
-use crate::rdb::{Dialect, Writer};
-use crate::snapshot::{Content, read_contents, verify_backup};
-use crate::store::Collection;
+use crate::platform::disk::{Real, create_shared};
+use crate::storage::snapshot::{Content, read_contents, verify_backup};
 
 const NO_FUNCTIONS: &str = "there are functions, which Redis has from 7.0 on: use --for redis-7.0";
 

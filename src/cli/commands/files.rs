@@ -5,13 +5,12 @@ use std::path::{Path, PathBuf};
 use serde_json::json;
 
 use super::node;
-use crate::bucket::{self, Location};
 use crate::cli::arguments::root::{Files, Snapshot, SnapshotAction, Wal, WalAction};
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::terminal::{input, output};
-use crate::disk::{Disk, Real};
-use crate::snapshot;
-use crate::wal;
+use crate::platform::disk::{Disk, Real};
+use crate::storage::bucket::{self, Location};
+use crate::storage::{snapshot, wal};
 
 /// Lines that are collected before they are printed.
 const BATCH: usize = 1_000;
@@ -187,6 +186,6 @@ pub(crate) fn of_snapshot(error: &snapshot::Error) -> Exit {
 
 /// The system refused something about a file.
 pub(super) fn failed(path: &Path, error: &std::io::Error) -> Failure {
-    let exit = if crate::disk::is_full(error) { Exit::NoSpace } else { Exit::Io };
+    let exit = if crate::platform::disk::is_full(error) { Exit::NoSpace } else { Exit::Io };
     Failure::new(exit, format!("{}: {error}", path.display()))
 }

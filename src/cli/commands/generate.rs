@@ -6,7 +6,7 @@ use crate::cli::arguments::generate::{Completions, Man};
 use crate::cli::arguments::root::Arguments;
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::terminal::output;
-use crate::disk;
+use crate::platform::disk;
 
 /// Prints a shell's completions.
 pub(crate) fn completions(completions: &Completions) -> Result<Exit, Failure> {

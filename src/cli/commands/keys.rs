@@ -15,7 +15,7 @@ use crate::cli::exit::{Exit, Failure};
 use crate::cli::key;
 use crate::cli::terminal::{input, output};
 use crate::model::Ttl;
-use crate::text::{UndoCommand, shell_quoted};
+use crate::platform::text::{UndoCommand, shell_quoted};
 
 /// From this size on the server is asked before the value is sent.
 const ASK_FIRST_BYTES: usize = 1 << 20;

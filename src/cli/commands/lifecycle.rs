@@ -17,10 +17,10 @@ use crate::cli::client::http::{call, call_socket};
 use crate::cli::client::local;
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::terminal::output;
-use crate::clock::Stopwatch;
-use crate::config::Config;
-use crate::disk::Real;
-use crate::kubernetes::{ApiServer, Pod};
+use crate::platform::clock::Stopwatch;
+use crate::platform::disk::Real;
+use crate::server::config::Config;
+use crate::server::kubernetes::{ApiServer, Pod};
 use crate::service::Code;
 
 /// Time between two questions whether the node may stop.

@@ -12,7 +12,7 @@ use crate::cli::key;
 use crate::cli::terminal::input;
 use crate::cli::terminal::output::{self, Table};
 use crate::cli::terminal::steps::Steps;
-use crate::client::encoded;
+use crate::tools::client::encoded;
 
 /// Keys of a page.
 const PAGE: u64 = 1_000;

@@ -16,7 +16,7 @@ use crate::cli::terminal::figures::{Unit, shown};
 use crate::cli::terminal::interrupt::Interrupt;
 use crate::cli::terminal::output;
 use crate::cli::terminal::progress::Progress;
-use crate::clock::Stopwatch;
+use crate::platform::clock::Stopwatch;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 

@@ -7,12 +7,12 @@ use super::files::{failed, of_snapshot};
 use crate::cli::exit::{Exit, Failure, of_open};
 use crate::cli::terminal::output;
 use crate::cli::terminal::progress::Progress;
-use crate::config::spare_memory_bytes;
-use crate::disk::{Disk, Real, TEMPORARY};
 use crate::model::Timestamp;
+use crate::platform::disk::{Disk, Real, TEMPORARY};
+use crate::platform::text::date;
 use crate::raft::{Moment, Past, PastError, Rebuilt};
-use crate::snapshot;
-use crate::text::date;
+use crate::server::config::spare_memory_bytes;
+use crate::storage::snapshot;
 
 const MORE_MEMORY: &str = "run the command in a container of its own that mounts the data directory";
 

@@ -12,7 +12,7 @@ use crate::cli::arguments::shard::{Mode, Placement, Scope};
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::key;
 use crate::cli::terminal::output::{self, Table};
-use crate::text::shell_quoted;
+use crate::platform::text::shell_quoted;
 
 /// Sets or removes a rule.
 pub(super) fn place(

@@ -6,13 +6,14 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use super::serve::logged;
+use crate::api::resp::REDIS_VERSION;
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::terminal::output;
-use crate::config::{RedisServer, Sources};
-use crate::disk::Real;
-use crate::resp::REDIS_VERSION;
-use crate::text::trim_path;
-use crate::{app, telemetry};
+use crate::platform::disk::Real;
+use crate::platform::telemetry;
+use crate::platform::text::trim_path;
+use crate::server::app;
+use crate::server::config::{RedisServer, Sources};
 
 const COMMAND: &str = "redis-server";
 const VALKEY: &str = "valkey-server";

@@ -10,10 +10,10 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use crate::bucket::Name;
-use crate::disk::{Disk, TEMPORARY};
 use crate::model::Timestamp;
-use crate::snapshot;
+use crate::platform::disk::{Disk, TEMPORARY};
+use crate::storage::bucket::Name;
+use crate::storage::snapshot;
 
 const LAST_PART: &str = ".backup";
 
@@ -63,7 +63,7 @@ fn is_named_after_a_time(name: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::disk::Faulty;
+    use crate::platform::disk::Faulty;
 
     /// Goal: the newest backups stay, and so do files that are no backups of this program.
     #[test]

@@ -8,9 +8,9 @@ use super::certificates;
 use crate::cli::arguments::generate::{Generate, GenerateAction, SecretFiles};
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::terminal::{input, output};
-use crate::clock::Stopwatch;
-use crate::disk::{self, Disk, Real, is_full};
-use crate::text;
+use crate::platform::clock::Stopwatch;
+use crate::platform::disk::{self, Disk, Real, is_full};
+use crate::platform::text;
 
 /// Random bytes of a secret; it is written as twice as many digits.
 const SECRET_BYTES: usize = 32;

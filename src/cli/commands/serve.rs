@@ -3,8 +3,9 @@
 use super::settings::loaded;
 use crate::cli::arguments::root::Settings;
 use crate::cli::exit::{Exit, Failure};
-use crate::config::Loaded;
-use crate::{app, telemetry};
+use crate::platform::telemetry;
+use crate::server::app;
+use crate::server::config::Loaded;
 
 /// Runs a node until a signal ends it.
 pub(crate) fn serve(settings: &Settings) -> Result<Exit, Failure> {

@@ -2,14 +2,14 @@
 
 use toml_writer::{ToTomlValue, TomlStringBuilder};
 
-use crate::app;
 use crate::cli::arguments::root::{Config, ConfigAction, Settings};
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::terminal::output;
-use crate::config::{Loaded, Origin, Sources, load, sized_values};
-use crate::disk::Real;
-use crate::sizing::Load;
-use crate::text::redact;
+use crate::model::sizing::Load;
+use crate::platform::disk::Real;
+use crate::platform::text::redact;
+use crate::server::app;
+use crate::server::config::{Loaded, Origin, Sources, load, sized_values};
 
 /// Checks or shows the configuration.
 pub(crate) fn run(config: &Config) -> Result<Exit, Failure> {

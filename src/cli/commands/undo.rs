@@ -17,10 +17,10 @@ use crate::cli::terminal::figures::{Unit, grouped, shown};
 use crate::cli::terminal::input;
 use crate::cli::terminal::output::{self, Table};
 use crate::cli::terminal::progress::Progress;
-use crate::import::undo::{Conflict, Fate, Options, Space, Tally, Undo, Verdict};
 use crate::model::{ClockOffset, Database, glob};
+use crate::platform::text::{UndoCommand, shell_quoted};
 use crate::raft::{Deletion, Flush, Losses, Moment, Past, PastError};
-use crate::text::{UndoCommand, shell_quoted};
+use crate::tools::import::undo::{Conflict, Fate, Options, Space, Tally, Undo, Verdict};
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 

@@ -13,8 +13,8 @@ use crate::cli::client::exchange::Call;
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::key;
 use crate::cli::terminal::output;
-use crate::client::encoded;
-use crate::text::date;
+use crate::platform::text::date;
+use crate::tools::client::encoded;
 
 /// A server that misses three progress marks counts as lost.
 const READ_TIMEOUT: Duration = Duration::from_secs(15);

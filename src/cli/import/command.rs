@@ -16,11 +16,11 @@ use crate::cli::terminal::figures::grouped;
 use crate::cli::terminal::interrupt::Interrupt;
 use crate::cli::terminal::progress::Progress;
 use crate::cli::terminal::{input, output};
-use crate::client::{Address, REDIS_PORT, TlsFiles};
-use crate::import::{
+use crate::platform::text;
+use crate::tools::client::{Address, REDIS_PORT, TlsFiles};
+use crate::tools::import::{
     self, Ending, Error, Meter, NAME_THE_PORT, Notice, Options, Report, Servers, Target, Unit,
 };
-use crate::text;
 
 const INVALID_URL: &str = "expected redis://[USER:PASSWORD@]HOST[:PORT][/DATABASE] or rediss://..., without options after a ?; \
      percent-encode special characters of the password";

@@ -6,7 +6,7 @@ use crate::cli::exit::{Exit, Failure};
 use crate::cli::key;
 use crate::cli::terminal::figures::grouped;
 use crate::cli::terminal::output::{self, Table};
-use crate::import::{Omission, Report};
+use crate::tools::import::{Omission, Report};
 
 /// The result is negative if there are omissions.
 pub(super) fn print(report: &Report, as_json: bool) -> Result<Exit, Failure> {

@@ -3,8 +3,8 @@
 use serde_json::Value;
 
 use super::output;
-pub(crate) use crate::text::grouped;
-use crate::text::{readable_bytes, readable_duration};
+pub(crate) use crate::platform::text::grouped;
+use crate::platform::text::{readable_bytes, readable_duration};
 
 /// The label of a figure, its place in the JSON document, and its unit.
 type Row = (&'static str, &'static str, Unit);

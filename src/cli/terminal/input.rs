@@ -5,7 +5,7 @@ use std::path::Path;
 
 use super::output::for_stderr;
 use crate::cli::exit::{Exit, Failure};
-use crate::disk::{Disk, Real};
+use crate::platform::disk::{Disk, Real};
 
 /// Longest input that is read. No server takes more.
 const MAX_BYTES: u64 = 64 << 20;

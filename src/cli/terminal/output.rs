@@ -11,9 +11,9 @@ use indicatif::{ProgressBar, ProgressDrawTarget};
 
 use crate::cli::arguments::root::Colour;
 use crate::cli::exit::{Exit, Failure};
-use crate::clock::Stopwatch;
-use crate::telemetry;
-use crate::text::{date, readable_duration};
+use crate::platform::clock::Stopwatch;
+use crate::platform::telemetry;
+use crate::platform::text::{date, readable_duration};
 
 /// The control characters that lay text out.
 const LAYOUT: [char; 2] = ['\n', '\t'];

@@ -10,7 +10,7 @@ use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
 use super::{input, output};
 use crate::cli::arguments::accounts::PasswordSource;
 use crate::cli::exit::{Exit, Failure};
-use crate::text;
+use crate::platform::text;
 
 /// Every command that takes a password has this option.
 const USE_FILE: &str = "use --password-file";

@@ -6,7 +6,7 @@ use std::time::Duration;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
 use super::output;
-use crate::clock::Stopwatch;
+use crate::platform::clock::Stopwatch;
 
 /// Work that takes no longer than this shows no bar.
 const SHORT: Duration = Duration::from_secs(1);

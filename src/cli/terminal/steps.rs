@@ -2,8 +2,8 @@
 
 use serde_json::Value;
 
-use crate::http::json;
-use crate::text;
+use crate::api::http::json;
+use crate::platform::text;
 
 /// The steps of a batch file.
 #[derive(Debug)]

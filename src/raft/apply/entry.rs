@@ -3,10 +3,10 @@
 use bytes::Bytes;
 use parking_lot::RwLock;
 
+use crate::engine::store::{Prebuilt, Store};
 use crate::model::codec::{self, DecodeError};
 use crate::model::{Command, Level, LogEntry, Round, Tags};
 use crate::raft::run_long;
-use crate::store::{Prebuilt, Store};
 
 /// Decoding a larger entry may delay other tasks.
 const LONG_ENTRY_BYTES: usize = 512 << 10;

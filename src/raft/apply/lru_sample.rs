@@ -14,7 +14,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use parking_lot::Mutex;
 
 use crate::model::{Slot, Touch, Version};
-use crate::system::random_id;
+use crate::platform::system::random_id;
 
 /// Most notes of one second.
 pub(crate) const SAMPLE_SIZE: usize = 4_096;

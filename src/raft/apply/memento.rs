@@ -18,10 +18,10 @@ use prost::Message;
 use super::feed::SavedLane;
 use super::removals::{Record, Removals, SavedRemovals};
 use super::replica::Replica;
-use crate::directory::Directory;
+use crate::engine::store::{Events, Header};
 use crate::model::{Cause, Class, Database, KeyScope, Kind, Reason, Stamp, Timestamp, Version};
 use crate::raft::types::LogId;
-use crate::store::{Events, Header};
+use crate::storage::directory::Directory;
 
 const NAME: &str = "memento";
 const FORMAT: u8 = 1;

@@ -14,9 +14,9 @@ use parking_lot::Mutex;
 use tokio::time::{sleep, timeout};
 
 use super::replica::Replica;
+use crate::engine::store::{Store, cost};
+use crate::model::sizing::{Capacity, Estimate, MemoryUse, Sizing};
 use crate::model::{Answer, Ceiling, Class, Command, Kind, Operation, Query, Transaction, User};
-use crate::sizing::{Capacity, Estimate, MemoryUse, Sizing};
-use crate::store::{Store, cost};
 
 /// A value is copied this many times after its request: into the entry, the buffer of the log, and the store.
 const VALUE_COPIES: u64 = 3;

@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering::Relaxed};
 
 use super::flushes::Flushes;
+use crate::engine::store::Store;
 use crate::model::Parameter;
-use crate::store::Store;
 
 /// Stands for no value. It is in the range of no parameter.
 const UNSET: i64 = i64::MIN;

@@ -37,14 +37,14 @@ use super::state_hash::Checkpoints;
 use super::stream_ends::StreamEnds;
 use super::transactions::Progress;
 use super::wakeups::Wakeups;
+use crate::engine::store::{Effects, Store};
 use crate::model::codec::DecodeError;
 use crate::model::{Level, Phase, ShardState, Tags, Timestamp, Touch};
+use crate::platform::telemetry::trace::Span;
 use crate::raft::log::{EntryTraces, GroupLog};
 use crate::raft::proposal::{Batch, Lines, Pending, Proposal};
 use crate::raft::types::{LogId, StoredMembership};
 use crate::raft::{Failure, WriteError, YieldPolicy, run_long};
-use crate::store::{Effects, Store};
-use crate::telemetry::trace::Span;
 
 /// A transaction with more commands than this may delay other tasks. It is not interrupted, because readers
 /// must not see a part of it.
@@ -527,14 +527,14 @@ mod tests {
     use futures_util::FutureExt;
 
     use super::*;
-    use crate::disk::Faulty;
     use crate::model::{
         Command, Condition, Expiry, Key, LogEntry, Mutation, Query, Reason, Round, Transaction, codec,
     };
+    use crate::platform::disk::Faulty;
     use crate::raft::Pause;
     use crate::raft::apply::Settlement;
     use crate::raft::types::{GroupId, from_wal};
-    use crate::wal::{self, Wal};
+    use crate::storage::wal::{self, Wal};
 
     /// Pauses after the first transaction, and never continues.
     struct Resting;

@@ -11,10 +11,10 @@ use parking_lot::Mutex;
 
 use super::flushes::{Flushes, HOLD_MS, UNDO_TIME};
 use crate::model::Timestamp;
+use crate::model::sizing::Sizing;
 use crate::raft::UndoWindow;
 use crate::raft::log::GroupLog;
-use crate::sizing::Sizing;
-use crate::snapshot::{Error, Folder};
+use crate::storage::snapshot::{Error, Folder};
 
 /// The newest snapshot, and one that replaces it if it is damaged.
 const NEWEST: usize = 2;

@@ -5,12 +5,12 @@ use std::sync::Arc;
 use super::entry::Prepared;
 use super::removals::Noted;
 use super::replica::{LONG_TRANSACTION, Replica};
+use crate::engine::store::{Effects, Prebuilt};
 use crate::model::codec::{self, DecodeError, Stage};
 use crate::model::{LogEntry, Mutation, Round};
 use crate::raft::proposal::Proposal;
 use crate::raft::types::LogId;
 use crate::raft::{WriteError, run_long};
-use crate::store::{Effects, Prebuilt};
 
 impl Replica {
     /// The entry to apply. `None` for a part, and for a commit without its parts: those are applied here.

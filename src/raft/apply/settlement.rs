@@ -18,8 +18,8 @@ use tokio::sync::{Notify, oneshot};
 
 use super::transactions::Awaited;
 use crate::model::{FOREIGN_SENDER, Fence, Query, Tag, Tags};
+use crate::platform::system::random_id;
 use crate::raft::Reply;
-use crate::system::random_id;
 
 /// The outcome of a write, according to the log.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -8,9 +8,9 @@ use std::sync::Arc;
 use super::replica::Replica;
 use super::snapshots::{Snapshot, Snapshots};
 use super::take_error::TakeError;
-use crate::boxed::spawn_blocking;
-use crate::disk::is_full;
-use crate::snapshot::{Error, Receiving};
+use crate::platform::boxed::spawn_blocking;
+use crate::platform::disk::is_full;
+use crate::storage::snapshot::{Error, Receiving};
 
 /// Space is freed at most twice for one snapshot: by the ballast, and by older snapshots.
 const FREEING_STEPS: usize = 2;

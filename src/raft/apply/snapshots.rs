@@ -15,17 +15,17 @@ use tokio::sync::{OwnedMutexGuard, OwnedSemaphorePermit, Semaphore, TryAcquireEr
 use super::replica::Replica;
 use super::retention::{Base, Kept, Retention};
 use super::take_error::TakeError;
-use crate::boxed::spawn_blocking;
-use crate::clock::{Clock, Stopwatch, SystemClock};
+use crate::engine::store::Globals;
+use crate::model::sizing::MAX_SIDE_BUFFER_BYTES;
+use crate::platform::boxed::spawn_blocking;
+use crate::platform::clock::{Clock, Stopwatch, SystemClock};
+use crate::platform::system;
+use crate::platform::telemetry::metrics::{Distribution, Histogram};
 use crate::raft::status::Saves;
 use crate::raft::types::{
     LogId, SnapshotMeta, TypeConfig, decode_membership, encode_membership, from_wal, to_wal,
 };
-use crate::sizing::MAX_SIDE_BUFFER_BYTES;
-use crate::snapshot::{self, Folder, Found, LiveContents, Meta, Progress, Receiving, Sending};
-use crate::store::Globals;
-use crate::system;
-use crate::telemetry::metrics::{Distribution, Histogram};
+use crate::storage::snapshot::{self, Folder, Found, LiveContents, Meta, Progress, Receiving, Sending};
 
 /// Bucket bounds for the duration of a snapshot, in milliseconds.
 const DURATION_BOUNDS_MS: &[u64] =

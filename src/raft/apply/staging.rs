@@ -13,8 +13,8 @@ use tokio_util::sync::CancellationToken;
 
 use super::entry::Prepared;
 use crate::model::codec::{Assembly, DecodeError, Part};
+use crate::platform::system::spawn_blocking;
 use crate::raft::types::LogId;
-use crate::system::spawn_blocking;
 
 type Result = std::result::Result<Prepared, DecodeError>;
 

@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use parking_lot::Mutex;
 
-use crate::store::StateHash;
+use crate::engine::store::StateHash;
 
 /// How many entries have their hashes kept.
 const MAX_CHECKPOINTS: usize = 64;

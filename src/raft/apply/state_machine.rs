@@ -12,11 +12,11 @@ use tokio_util::sync::DropGuard;
 use super::replica::Replica;
 use super::snapshots::{Snapshot, SnapshotFile, Snapshots};
 use super::throttle::Throttle;
-use crate::boxed::{boxed, spawn_blocking};
+use crate::engine::store::Effects;
+use crate::platform::boxed::{boxed, spawn_blocking};
 use crate::raft::YieldPolicy;
 use crate::raft::log::PayloadReader;
 use crate::raft::types::{Entry, LogId, SnapshotMeta, StoredMembership, TypeConfig};
-use crate::store::Effects;
 
 /// The raft core of a group.
 pub(crate) type Raft = openraft::Raft<TypeConfig, StateMachine>;

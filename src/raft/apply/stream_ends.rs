@@ -10,8 +10,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::{Mutex, RwLock};
 
+use crate::engine::store::{Events, Store};
 use crate::model::{Cause, Key, StreamId, Timestamp};
-use crate::store::{Events, Store};
 
 /// All marks of this node, by their key and their reader.
 #[derive(Default)]

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::replica::Replica;
 use super::snapshots::{Marked, Permit, Snapshots};
 use super::take_error::TakeError;
-use crate::snapshot::{self, Sending};
+use crate::storage::snapshot::{self, Sending};
 
 impl Snapshots {
     /// Gives `ready` a snapshot of the store as it is now, and keeps the permit until that is read. The old values of

@@ -1,8 +1,8 @@
 //! [`TakeError`], and the error that an operator gets for it.
 
-use crate::disk::is_full;
+use crate::platform::disk::is_full;
 use crate::raft::AdminError;
-use crate::snapshot;
+use crate::storage::snapshot;
 
 /// Why no snapshot was taken.
 #[derive(Debug, thiserror::Error)]

@@ -5,9 +5,9 @@ use std::mem::take;
 use parking_lot::RwLockWriteGuard;
 
 use super::removals::{Noted, Removals};
+use crate::engine::store::{Effects, Store};
 use crate::model::{LogEntry, Query};
 use crate::raft::{Pause, Reply, YieldPolicy};
-use crate::store::{Effects, Store};
 
 /// A transaction whose reply this node needs: its position in the entry, and the queries within it.
 pub(super) type Awaited<'a> = (usize, &'a [(usize, Query)]);

@@ -12,8 +12,8 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
+use crate::engine::store::Events;
 use crate::model::{Cause, Database, Demand, Key, Kind};
-use crate::store::Events;
 
 /// Tells the lines of one name apart. The last part is a consumer group, or the serial number of a reader that takes
 /// nothing away.

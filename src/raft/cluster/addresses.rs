@@ -4,7 +4,7 @@
 //! leader. If most members move at the same time, they find one another through their seeds.
 
 use super::membership::{Members, PRESENCE_TIMEOUT};
-use crate::boxed::join_all;
+use crate::platform::boxed::join_all;
 use crate::raft::ClusterError;
 use crate::raft::peer::message::{Join, Joined, PeerRequest, PeerResponse};
 use crate::raft::types::StoredMembership;

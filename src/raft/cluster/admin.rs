@@ -14,9 +14,9 @@ use openraft::{ChangeMembers, RaftMetrics};
 use tokio::time::{Duration, Instant, timeout};
 
 use super::membership::Members;
-use crate::boxed::{boxed, join_all};
-use crate::member::Member;
+use crate::model::member::Member;
 use crate::model::{Command, Level, Principal, Transaction};
+use crate::platform::boxed::{boxed, join_all};
 use crate::raft::ClusterError;
 use crate::raft::peer::CallError;
 use crate::raft::peer::message::{

@@ -20,7 +20,7 @@ use tokio::time::Instant;
 
 use super::membership::{Members, PRESENCE_TIMEOUT};
 use super::sync_latency::FAST_US;
-use crate::member::Member;
+use crate::model::member::Member;
 use crate::raft::log::{HardState, is_quorum};
 use crate::raft::outbound::Roster;
 use crate::raft::propose::QuorumDisks;

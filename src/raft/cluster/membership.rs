@@ -18,9 +18,9 @@ use tokio::time::{Duration, Instant, timeout};
 
 use super::stop_grants::{StopGrants, StopRequest};
 use super::sync_latency::SyncLatency;
-use crate::boxed::{boxed, try_join_all};
-use crate::member::Member;
 use crate::model::Level;
+use crate::model::member::Member;
+use crate::platform::boxed::{boxed, try_join_all};
 use crate::raft::ClusterError;
 use crate::raft::apply::{HashComparison, Raft, Replica};
 use crate::raft::config::FOUNDERS_MAX;

@@ -10,8 +10,9 @@ use tokio::time::{Duration, Instant, sleep, timeout};
 use super::admin::matched;
 use super::latency::{HUNG_DISK, Latencies, Latency};
 use super::membership::{CHANGE_TIMEOUT, Members, PRESENCE_TIMEOUT};
-use crate::boxed::boxed;
+use crate::engine::store::StateHash;
 use crate::model::{Level, NodeId};
+use crate::platform::boxed::boxed;
 use crate::raft::apply::{Checkpoint, Difference};
 use crate::raft::outbound::convert;
 use crate::raft::peer::Purpose;
@@ -20,7 +21,6 @@ use crate::raft::peer::message::{
     PeerResponse, Report,
 };
 use crate::raft::read::{ReadBarrier, Route};
-use crate::store::StateHash;
 
 /// How long the leader may take to answer.
 const OVERVIEW_TIMEOUT: Duration = Duration::from_secs(1);

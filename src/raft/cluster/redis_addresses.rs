@@ -8,8 +8,8 @@ use std::collections::BTreeSet;
 use tokio::time::{Duration, timeout};
 
 use super::membership::{Members, PRESENCE_TIMEOUT};
-use crate::boxed::join_all;
-use crate::member::{Member, check_address};
+use crate::model::member::{Member, check_address};
+use crate::platform::boxed::join_all;
 use crate::raft::peer::message::{MemberId, PeerResponse};
 
 /// Delay before a member that did not respond is greeted again.

@@ -9,7 +9,7 @@ use openraft::async_runtime::WatchReceiver;
 use openraft::{ChangeMembers, RaftMetrics};
 
 use super::membership::Members;
-use crate::member::Member;
+use crate::model::member::Member;
 use crate::raft::ClusterError;
 use crate::raft::types::{StoredMembership, TypeConfig};
 

@@ -5,8 +5,8 @@
 use tokio::time::Duration;
 
 use super::membership::Members;
-use crate::boxed::join_all;
 use crate::model::NodeId;
+use crate::platform::boxed::join_all;
 use crate::raft::peer::message::{PeerRequest, PeerResponse, StatsReply, StatsRequest};
 
 /// Timeout of a request for stats. A page waits this long for a member that has just begun to hang.

@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 use tokio::time::{Duration, Instant};
 
 use crate::raft::log::Unwritten;
-use crate::wal::Histogram;
+use crate::storage::wal::Histogram;
 
 /// A disk with a higher percentile is slow, in microseconds. This is a bound of the buckets.
 const SLOW_US: u64 = 100_000;
@@ -146,7 +146,7 @@ fn p99(seconds: &VecDeque<Counts>, bounds: &[u64; 16]) -> Option<u64> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::wal::FSYNC_BOUNDS_US;
+    use crate::storage::wal::FSYNC_BOUNDS_US;
 
     /// Adds `count` syncs that took `us` microseconds.
     fn add(histogram: &mut Histogram, count: u64, us: u64) {

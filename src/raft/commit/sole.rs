@@ -28,7 +28,7 @@ use crate::raft::log::{GroupLog, LogStore};
 use crate::raft::proposal::Proposal;
 use crate::raft::types::{Entry, LogId, committed_leader, to_wal};
 use crate::raft::{Failure, WriteError};
-use crate::wal::{self, GroupState};
+use crate::storage::wal::{self, GroupState};
 
 pub(crate) struct Sole {
     log: GroupLog,

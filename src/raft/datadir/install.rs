@@ -12,7 +12,7 @@
 
 use crate::raft::log::GroupLog;
 use crate::raft::types::{GROUP, StoredMembership};
-use crate::wal::{Identity, LogId, Survey, Vote};
+use crate::storage::wal::{Identity, LogId, Survey, Vote};
 
 /// Whether the snapshot that ends at `last` and has this `membership` replaces the whole log.
 ///

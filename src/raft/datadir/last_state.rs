@@ -5,13 +5,13 @@ use std::sync::{Arc, mpsc};
 
 use super::replay::Replay;
 use super::time_note::noted_offset;
-use crate::directory::Directory;
-use crate::disk::Disk;
 use crate::model::ClockOffset;
+use crate::platform::disk::Disk;
+use crate::platform::system::spawn_thread;
 use crate::raft::OpenError;
-use crate::snapshot::{self, Progress, Sending};
-use crate::system::spawn_thread;
-use crate::wal::Identity;
+use crate::storage::directory::Directory;
+use crate::storage::snapshot::{self, Progress, Sending};
+use crate::storage::wal::Identity;
 
 /// The store after the last entry of the log, which may not be committed.
 pub(crate) struct LastState {

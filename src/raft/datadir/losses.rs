@@ -13,7 +13,7 @@ use crate::model::{Command, Database, LogEntry, Mutation, Round, Timestamp};
 use crate::raft::OpenError;
 use crate::raft::log::GroupLog;
 use crate::raft::types::from_record;
-use crate::wal::{self, Entry};
+use crate::storage::wal::{self, Entry};
 
 /// Transactions for one prefix that are closer than this are pages of one deletion.
 const SAME_DELETION_MS: u64 = 10_000;

@@ -19,13 +19,13 @@ use std::sync::Arc;
 
 use super::replay::Replay;
 use super::restore::{Created, Source, create};
-use crate::clock::Clock;
-use crate::directory::{ADMIN_SOCKET, Directory, RECOVERY, REDIS_RECORD};
-use crate::disk::{Ballast, Disk};
-use crate::member::hex;
+use crate::model::member::hex;
+use crate::platform::clock::Clock;
+use crate::platform::disk::{Ballast, Disk};
 use crate::raft::{Lifetimes, Motive, OpenError, Restore};
-use crate::snapshot::{self, Folder};
-use crate::wal::{self, Identity};
+use crate::storage::directory::{ADMIN_SOCKET, Directory, RECOVERY, REDIS_RECORD};
+use crate::storage::snapshot::{self, Folder};
+use crate::storage::wal::{self, Identity};
 
 /// Prefix of the directory for the old files.
 const ASIDE_PREFIX: &str = "lost-";

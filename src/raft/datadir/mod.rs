@@ -1,4 +1,4 @@
-//! Builds the state of a node from the snapshots and the log in its [data directory](crate::directory).
+//! Builds the state of a node from the snapshots and the log in its [data directory](crate::storage::directory).
 //!
 //! ```text
 //! wal/, snapshots/  recovery         a backup          restore

@@ -8,17 +8,17 @@ use std::time::Duration;
 use super::losses::{Flush, Losses, proposal, too_new};
 use super::replay::{LOG_READ_BYTES, Replay};
 use super::time_note::noted_offset;
-use crate::allocator;
-use crate::clock::Stopwatch;
-use crate::directory::Directory;
-use crate::disk::Disk;
+use crate::engine::store::Store;
+use crate::model::sizing::resident_store_bytes;
 use crate::model::{ClockOffset, Timestamp};
+use crate::platform::allocator;
+use crate::platform::clock::Stopwatch;
+use crate::platform::disk::Disk;
 use crate::raft::OpenError;
 use crate::raft::types::GROUP;
-use crate::sizing::resident_store_bytes;
-use crate::snapshot::{Folder, Found};
-use crate::store::Store;
-use crate::wal::{Frozen, Identity};
+use crate::storage::directory::Directory;
+use crate::storage::snapshot::{Folder, Found};
+use crate::storage::wal::{Frozen, Identity};
 
 /// The memory for one read of the log, and for the keys that it adds.
 const STEP_MEMORY_BYTES: u64 = 4 * LOG_READ_BYTES as u64;

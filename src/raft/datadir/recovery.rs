@@ -7,19 +7,18 @@ use std::sync::Arc;
 
 use super::install::{replace_log, replaces_log};
 use super::rewind::Rewind;
-use crate::clock::SystemClock;
-use crate::directory::Directory;
-use crate::disk::{Disk, Lock};
+use crate::engine::store::Store;
+use crate::model::sizing::resident_store_bytes;
+use crate::platform::clock::SystemClock;
+use crate::platform::disk::{Disk, Lock};
 use crate::raft::apply::Applied;
 use crate::raft::log::GroupLog;
 use crate::raft::peer::{Secret, Tls};
-use crate::raft::types::GROUP;
-use crate::raft::types::{decode_membership, from_wal};
+use crate::raft::types::{GROUP, decode_membership, from_wal};
 use crate::raft::{OpenError, Options, PeerConfig, Restore};
-use crate::sizing::resident_store_bytes;
-use crate::snapshot::{self, Folder, Found, Loaded};
-use crate::store::Store;
-use crate::wal::{self, Survey, Wal};
+use crate::storage::directory::Directory;
+use crate::storage::snapshot::{self, Folder, Found, Loaded};
+use crate::storage::wal::{self, Survey, Wal};
 
 /// A data directory that this process has locked, and the node in it, if there is one.
 pub(crate) struct Claimed {

@@ -9,15 +9,16 @@ use openraft::EntryPayload;
 use parking_lot::RwLock;
 
 use super::install::replaces_log;
-use crate::directory::Directory;
+use crate::engine::store::{Effects, Globals, Prebuilt, Store};
 use crate::model::codec::{self, Assembly, DecodeError, Stage};
 use crate::model::{Command, Database, LogEntry, Mutation, Reason, Round, Timestamp};
 use crate::raft::OpenError;
-use crate::raft::types::GROUP;
-use crate::raft::types::{StoredMembership, decode_membership, encode_membership, from_record, from_wal};
-use crate::snapshot::{self, DataVersion, Folder, Loaded, Progress};
-use crate::store::{Effects, Globals, Prebuilt, Store};
-use crate::wal::{self, Frozen, Identity, Survey};
+use crate::raft::types::{
+    GROUP, StoredMembership, decode_membership, encode_membership, from_record, from_wal,
+};
+use crate::storage::directory::Directory;
+use crate::storage::snapshot::{self, DataVersion, Folder, Loaded, Progress};
+use crate::storage::wal::{self, Frozen, Identity, Survey};
 
 /// Bytes of log that are read at a time.
 pub(super) const LOG_READ_BYTES: usize = 4 << 20;

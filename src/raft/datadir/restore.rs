@@ -24,19 +24,18 @@ use std::sync::{Arc, mpsc};
 use bytes::Bytes;
 use openraft::Membership;
 
-use crate::bucket::{self, Location};
-use crate::clock::Clock;
-use crate::directory::{ADMIN_SOCKET, Directory};
-use crate::disk::Disk;
-use crate::member::Member;
+use crate::model::member::Member;
 use crate::model::{Level, ShardId, Version};
+use crate::platform::clock::Clock;
+use crate::platform::disk::Disk;
+use crate::platform::system::random_id;
 use crate::raft::log::GroupLog;
-use crate::raft::types::GROUP;
-use crate::raft::types::encode_membership;
+use crate::raft::types::{GROUP, encode_membership};
 use crate::raft::{Lifetimes, Motive, OpenError, Restore};
-use crate::snapshot::{self, AdminPassword, Change, Deadlines, Folder, Rewrite};
-use crate::system::random_id;
-use crate::wal::{self, Durability, Identity, LogId, Vote, Wal};
+use crate::storage::bucket::{self, Location};
+use crate::storage::directory::{ADMIN_SOCKET, Directory};
+use crate::storage::snapshot::{self, AdminPassword, Change, Deadlines, Folder, Rewrite};
+use crate::storage::wal::{self, Durability, Identity, LogId, Vote, Wal};
 
 /// Names that may exist in an empty directory. The restore checks the content of log and snapshots.
 const IGNORED_IN_EMPTY: [&str; 6] = ["lock", "lost+found", "join.json", "wal", "snapshots", ADMIN_SOCKET];
@@ -176,10 +175,9 @@ fn expect_empty(directory: &Directory) -> Result<(), OpenError> {
         !directory.has_node()? && !directory.is_being_recovered()?
     } else {
         let names = directory.names(directory.root())?;
-        names
-            .iter()
-            .all(|name| IGNORED_IN_EMPTY.contains(&name.as_str()) || name.ends_with(crate::disk::TEMPORARY))
-            && is_blank(directory)?
+        names.iter().all(|name| {
+            IGNORED_IN_EMPTY.contains(&name.as_str()) || name.ends_with(crate::platform::disk::TEMPORARY)
+        }) && is_blank(directory)?
     };
     if is_empty { Ok(()) } else { Err(OpenError::NotEmpty(directory.root().to_owned())) }
 }

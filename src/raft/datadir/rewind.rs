@@ -7,12 +7,12 @@
 use std::sync::Arc;
 
 use super::replay::Replay;
-use crate::directory::Directory;
 use crate::model::{Level, Timestamp, Version};
+use crate::platform::system::random_id;
 use crate::raft::OpenError;
-use crate::snapshot::{self, Folder};
-use crate::system::random_id;
-use crate::wal::Identity;
+use crate::storage::directory::Directory;
+use crate::storage::snapshot::{self, Folder};
+use crate::storage::wal::Identity;
 
 /// The skipped log indexes exceed those of any lost writes. Their number is random, so that two starts from one copy differ too.
 const MIN_SKIPPED_ENTRIES: u64 = 1 << 32;

@@ -13,15 +13,15 @@ use std::sync::Arc;
 
 use super::replay::Replay;
 use super::time_note::{noted, noted_offset};
-use crate::directory::{Directory, KEPT_IN_PLACE};
-use crate::disk::{Disk, Lock};
-use crate::member::hex;
+use crate::engine::store::Store;
+use crate::model::member::hex;
 use crate::model::{ClockOffset, Level, Timestamp, Version};
+use crate::platform::disk::{Disk, Lock};
+use crate::platform::system::random_id;
 use crate::raft::{Lifetimes, Motive, OpenError, Restore};
-use crate::snapshot::{DataVersion, Folder};
-use crate::store::Store;
-use crate::system::random_id;
-use crate::wal;
+use crate::storage::directory::{Directory, KEPT_IN_PLACE};
+use crate::storage::snapshot::{DataVersion, Folder};
+use crate::storage::wal;
 
 /// The suffix lets `kvorum restore` ignore a leftover.
 const SEED_FOLDER: &str = "seed.tmp";

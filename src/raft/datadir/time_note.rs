@@ -29,12 +29,12 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tokio::time::MissedTickBehavior;
 
-use crate::boxed::spawn_blocking;
-use crate::directory::{Directory, FORMAT, TIME};
-use crate::member::hex;
+use crate::model::member::hex;
 use crate::model::{ClockOffset, Timestamp};
+use crate::platform::boxed::spawn_blocking;
 use crate::raft::apply::Replica;
 use crate::raft::time::ClusterTime;
+use crate::storage::directory::{Directory, FORMAT, TIME};
 
 /// How far time moves on between two notes.
 const NOTE_INTERVAL: Duration = Duration::from_secs(10);
@@ -183,7 +183,7 @@ mod tests {
     use std::path::Path;
 
     use super::*;
-    use crate::disk::{Disk, Faulty};
+    use crate::platform::disk::{Disk, Faulty};
 
     /// Goal: a note counts only for its own cluster, and not at all once a bit is flipped.
     #[test]

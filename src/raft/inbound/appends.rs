@@ -20,14 +20,13 @@ use tonic::{Code, Status};
 
 use super::dispatcher::{MemberHandles, note};
 use crate::model::{WriteKind, codec};
+use crate::platform::telemetry::trace::Context;
 use crate::raft::apply::Raft;
 use crate::raft::log::HardState;
 use crate::raft::outbound::convert;
-use crate::raft::peer::message;
-use crate::raft::peer::{Answers, Messages, Window};
+use crate::raft::peer::{Answers, Messages, Window, message};
 use crate::raft::types::{TypeConfig, entry_codec};
-use crate::telemetry::trace::Context;
-use crate::wal::{Admission, Grant, Urgency, Wal, append_bytes};
+use crate::storage::wal::{Admission, Grant, Urgency, Wal, append_bytes};
 
 /// Appends that one stream of openraft accepts while their entries are not on disk. This is its
 /// PIPELINE_BUFFER_SIZE.

@@ -15,8 +15,9 @@ use tonic::{Status, Streaming};
 
 use super::parked;
 use super::shards::{self, ShardHandler};
-use crate::boxed::{boxed, spawn_blocking};
 use crate::model::{ClockOffset, LogEntry, Slot, Timestamp, Touch, Version, codec};
+use crate::platform::boxed::{boxed, spawn_blocking};
+use crate::platform::telemetry::trace::{Context, Stages};
 use crate::raft::apply::{LruSample, Raft, Snapshots};
 use crate::raft::bootstrap::BootstrapState;
 use crate::raft::cluster::{Members, overview};
@@ -31,8 +32,7 @@ use crate::raft::peer::{Joiner, Messages, Rejection, SHARD_GROUP};
 use crate::raft::proposal::WriteOptions;
 use crate::raft::propose::ForwardedWrite;
 use crate::raft::read::ReadBarrier;
-use crate::telemetry::trace::{Context, Stages};
-use crate::wal::Wal;
+use crate::storage::wal::Wal;
 
 /// Most requests of one stream that are answered at the same time. Further ones wait.
 const MAX_CONCURRENT_REQUESTS: usize = 1_024;
@@ -525,7 +525,7 @@ pub(super) fn note(barrier: &ReadBarrier, append: &message::Append) {
 
 /// Runs `work`, which waits for a disk, on a thread for blocking work.
 async fn blocking<T: Send + 'static>(
-    work: impl FnOnce() -> Result<T, crate::snapshot::Error> + Send + 'static,
+    work: impl FnOnce() -> Result<T, crate::storage::snapshot::Error> + Send + 'static,
 ) -> Result<T, String> {
     let done = spawn_blocking(work).await;
     done.map_err(|panic| panic.to_string())?.map_err(|error| error.to_string())

@@ -7,7 +7,7 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite};
 use tokio::time::timeout;
 
 use super::dispatcher::Dispatcher;
-use crate::boxed::boxed;
+use crate::platform::boxed::boxed;
 use crate::raft::Connection;
 use crate::raft::peer::challenge::{self, CHALLENGE, random_nonce};
 use crate::raft::peer::message::Opening;

@@ -7,9 +7,9 @@ use std::sync::Arc;
 
 use tokio::time::{Duration, sleep};
 
-use crate::boxed::boxed;
-use crate::commands::{Replies, Turn};
+use crate::engine::commands::{Replies, Turn};
 use crate::model::{Fence, Tag};
+use crate::platform::boxed::boxed;
 use crate::raft::WriteError;
 use crate::raft::peer::message::{Accepted, PeerRequest, PeerResponse, Unparked, encode_replies};
 use crate::raft::proposal::RoundReceiver;

@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use parking_lot::Mutex;
 
-use crate::telemetry::trace::Context;
+use crate::platform::telemetry::trace::Context;
 
 /// Number of entries that are remembered. A trace of an older entry lacks its later parts.
 const MAX_TRACED_ENTRIES: usize = 256;

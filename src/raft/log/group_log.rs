@@ -9,7 +9,7 @@ use tokio::sync::oneshot;
 use super::entry_traces::EntryTraces;
 use crate::raft::run_long;
 use crate::raft::types::GroupId;
-use crate::wal::{Callback, Entry, Error, GroupState, LogId, Vote, Wal};
+use crate::storage::wal::{Callback, Entry, Error, GroupState, LogId, Vote, Wal};
 
 /// The log of one raft group, within the log on disk that the process has once.
 ///

@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 
 use super::election_timer::ElectionTimer;
 use super::grants::Grants;
-use crate::member::Member;
+use crate::model::member::Member;
 use crate::raft::types::{LogId, StoredMembership, Vote};
 
 /// The last vote, the membership in force, and the highest commit index that this node knows.
@@ -149,7 +149,7 @@ pub(crate) fn is_quorum(membership: &Membership<u64, Member>, members: &BTreeSet
 mod tests {
     use super::*;
     use crate::raft::types::{from_wal, vote_from_wal};
-    use crate::wal;
+    use crate::storage::wal;
 
     fn vote(term: u64, node: u64, committed: bool) -> Vote {
         vote_from_wal(wal::Vote { term, node, committed })

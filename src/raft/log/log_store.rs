@@ -17,12 +17,12 @@ use tokio::sync::{oneshot, watch};
 use super::group_log::GroupLog;
 use super::hard_state::HardState;
 use super::placeholders::{APPLY_READ_BYTES, PayloadReader, missing, placeholder};
+use crate::platform::telemetry::trace::Span;
 use crate::raft::proposal::Pending;
 use crate::raft::types::{
     Entry, LogId, TypeConfig, Vote, from_record, from_wal, to_record, to_wal, vote_from_wal, vote_to_wal,
 };
-use crate::telemetry::trace::Span;
-use crate::wal;
+use crate::storage::wal;
 
 /// Most bytes of entries in one message to a follower. A single entry may be larger.
 const REPLICATE_READ_BYTES: usize = 1 << 20;

@@ -11,7 +11,7 @@ use bytes::Bytes;
 use super::group_log::GroupLog;
 use crate::raft::proposal::Proposal;
 use crate::raft::types::{Entry, Payload, from_record, from_wal};
-use crate::wal;
+use crate::storage::wal;
 
 /// The maximum bytes of entries that are read at a time for apply.
 pub(super) const APPLY_READ_BYTES: usize = 1 << 20;

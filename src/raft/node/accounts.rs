@@ -3,9 +3,9 @@
 use tokio::time::{Duration, Instant};
 
 use super::handle::{Consistency, Node};
+use crate::engine::store::Accounts;
 use crate::model::Timestamp;
 use crate::raft::ReadError;
-use crate::store::Accounts;
 
 impl Node {
     /// Passes the accounts to `look` as a read with this consistency sees them, with the cluster time at which

@@ -6,10 +6,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use crate::clock::Clock;
 use crate::model::{ShardState, Timestamp};
+use crate::platform::clock::Clock;
 use crate::raft::status::Taken;
-use crate::snapshot::{Error, Sending};
+use crate::storage::snapshot::{Error, Sending};
 
 /// How many clients may download a backup at a time. Each download keeps its file on disk until it ends.
 pub(super) const MAX_CONCURRENT_BACKUPS: usize = 2;

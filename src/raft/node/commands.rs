@@ -3,12 +3,12 @@
 use tokio::time::Instant;
 
 use super::handle::{Consistency, Node};
-use crate::boxed::boxed;
-use crate::commands::{Absence, Terms};
+use crate::engine::commands::{Absence, Terms};
+use crate::engine::store::{Fault, View};
 use crate::model::{Key, Principal, Touch};
+use crate::platform::boxed::boxed;
 use crate::raft::ReadError;
 use crate::raft::apply::TrackedKey;
-use crate::store::{Fault, View};
 
 impl Node {
     /// A view with these keys, as a read of that consistency sees them, at the time of its barrier. With a lease,

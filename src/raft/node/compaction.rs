@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::time::{Instant, timeout_at};
 
 use super::group::Group;
-use crate::clock::Stopwatch;
+use crate::platform::clock::Stopwatch;
 use crate::raft::AdminError;
 use crate::raft::apply::{Snapshot, SnapshotPermit};
 use crate::raft::status::{Compaction, Taken};
@@ -77,7 +77,7 @@ impl Group {
         self.host.wal.roll(Box::new(move |result| drop(sender.send(result))));
         match receiver.await {
             // Without space for a new segment, the purge still frees all segments but the present one.
-            Ok(Ok(()) | Err(crate::wal::Error::NoSpace { .. })) => Ok(()),
+            Ok(Ok(()) | Err(crate::storage::wal::Error::NoSpace { .. })) => Ok(()),
             Ok(Err(error)) => Err(AdminError::Failed(error.to_string())),
             Err(_) => Err(AdminError::Unavailable),
         }

@@ -9,9 +9,9 @@ use tokio::time::Duration;
 use super::health::core_failure;
 use super::host::Host;
 use super::peer_setup::PeerSetup;
-use crate::boxed::boxed;
-use crate::directory::FIRST_NODE;
-use crate::member::Member;
+use crate::model::member::Member;
+use crate::model::sizing::Load;
+use crate::platform::boxed::boxed;
 use crate::raft::apply::{Memento, Raft, Replica, Retention, Snapshots, StateMachine};
 use crate::raft::commit::Committer;
 use crate::raft::datadir::{Recovery, TimeNote, noted, noted_offset};
@@ -23,8 +23,8 @@ use crate::raft::proposal::Pending;
 use crate::raft::time::ClusterTime;
 use crate::raft::types::{RoleChanges, StoredMembership};
 use crate::raft::{Failure, OpenError, Options, config};
-use crate::sizing::Load;
-use crate::snapshot::Folder;
+use crate::storage::directory::FIRST_NODE;
+use crate::storage::snapshot::Folder;
 
 /// A running raft core.
 pub(super) struct Core {

@@ -14,13 +14,13 @@
 use tokio::time::{Duration, Instant, timeout};
 
 use super::group::Group;
-use crate::boxed::spawn_blocking;
-use crate::clock::ticks;
-use crate::disk::Ballast;
+use crate::platform::boxed::spawn_blocking;
+use crate::platform::clock::ticks;
+use crate::platform::disk::Ballast;
 use crate::raft::AdminError;
 use crate::raft::cluster::Members;
 use crate::raft::log::sync_wal;
-use crate::wal::{Lack, Room};
+use crate::storage::wal::{Lack, Room};
 
 /// How often a node checks its disk.
 const IDLE_CHECK_INTERVAL: Duration = Duration::from_millis(100);

@@ -11,14 +11,14 @@ use super::backup::Backup;
 use super::group::Group;
 use super::handle::Node;
 use super::maintenance::SECOND;
-use crate::boxed::boxed;
-use crate::clock::Stopwatch;
 use crate::model::ClockOffset;
+use crate::model::sizing::snapshot_space_bytes;
+use crate::platform::boxed::boxed;
+use crate::platform::clock::Stopwatch;
 use crate::raft::AdminError;
 use crate::raft::apply::SnapshotPermit;
 use crate::raft::status::Taken;
-use crate::sizing::snapshot_space_bytes;
-use crate::snapshot::{DataVersion, LiveContents, Sending};
+use crate::storage::snapshot::{DataVersion, LiveContents, Sending};
 
 /// Maximum wait of the last dump for entries in flight. A later one only keeps the next start from loading changed files.
 const IN_FLIGHT_TIMEOUT: Duration = Duration::from_secs(5);

@@ -20,11 +20,11 @@ use openraft::async_runtime::WatchReceiver;
 use tokio::time::{Duration, Instant, sleep, sleep_until};
 
 use super::group::Group;
-use crate::clock::ticks;
+use crate::platform::clock::ticks;
+use crate::platform::system::random_id;
 use crate::raft::log::Silence;
 use crate::raft::peer::CallError;
 use crate::raft::peer::message::{Notes, PeerRequest};
-use crate::system::random_id;
 
 /// One voter's turn is this part of the lease.
 const TURNS_PER_LEASE: u32 = 16;

@@ -12,14 +12,14 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep};
 
-use crate::boxed::spawn_blocking;
-use crate::directory::Directory;
 use crate::model::{Operation, Principal, Timestamp, Transaction, Version};
+use crate::platform::boxed::spawn_blocking;
+use crate::platform::system::random_id;
 use crate::raft::datadir::Rewind;
 use crate::raft::proposal::WriteOptions;
 use crate::raft::propose::Batcher;
 use crate::raft::read::ReadBarrier;
-use crate::system::random_id;
+use crate::storage::directory::Directory;
 
 /// How long one attempt to begin an epoch, or to catch up, may take.
 const TIMEOUT: Duration = Duration::from_secs(5);

@@ -9,8 +9,10 @@ use tokio::time::{Instant, timeout_at};
 use super::backup::Backup;
 use super::group::Group;
 use super::host::Host;
-use crate::boxed::boxed;
+use crate::engine::store::KeyScan;
 use crate::model::{Answer, Found, Key, Outcome, Principal, Query, Settings, Timestamp, Touch, Transaction};
+use crate::platform::boxed::boxed;
+use crate::platform::telemetry::trace::{self, Span};
 use crate::raft::apply::{Gone, Memento};
 use crate::raft::cluster::TRANSFER_TIMEOUT;
 use crate::raft::peer::message::{Notes, PeerRequest};
@@ -18,8 +20,6 @@ use crate::raft::proposal::WriteOptions;
 use crate::raft::read::{AllKeys, Route};
 use crate::raft::status::{Compaction, Taken};
 use crate::raft::{AdminError, Failure, ReadError, Reply, WriteError};
-use crate::store::KeyScan;
-use crate::telemetry::trace::{self, Span};
 
 /// How long a backup waits for this node to catch up with all acknowledged writes.
 const BACKUP_BARRIER_TIMEOUT: Duration = Duration::from_secs(5);

@@ -10,13 +10,13 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
-use crate::clock::ticks;
+use crate::platform::clock::ticks;
+use crate::platform::shutdown::Tasks;
 use crate::raft::Failure;
 use crate::raft::apply::{Raft, Replica};
 use crate::raft::read::LeaderTracker;
 use crate::raft::types::RoleChanges;
-use crate::shutdown::Tasks;
-use crate::wal::Wal;
+use crate::storage::wal::Wal;
 
 /// How often the watch checks whether the log has failed.
 const LOG_INTERVAL: Duration = Duration::from_millis(100);
@@ -101,7 +101,7 @@ pub(super) async fn core_failure(raft: &Raft, roles: &RoleChanges, replica: &Rep
     replica.refusal.get().cloned().unwrap_or(Failure::Core(failure))
 }
 
-async fn poisoned(wal: &Wal) -> crate::wal::Error {
+async fn poisoned(wal: &Wal) -> crate::storage::wal::Error {
     let mut ticks = ticks(LOG_INTERVAL);
     loop {
         ticks.tick().await;

@@ -12,15 +12,15 @@ use super::backup::BackupSlots;
 use super::epochs::Epochs;
 use super::health::Health;
 use super::peer_setup::PeerSetup;
-use crate::boxed::spawn_blocking;
-use crate::directory::Directory;
-use crate::disk::{Ballast, Lock};
+use crate::platform::boxed::spawn_blocking;
+use crate::platform::disk::{Ballast, Lock};
+use crate::platform::shutdown::Tasks;
 use crate::raft::datadir::Rewind;
 use crate::raft::inbound::Dispatcher;
 use crate::raft::peer::Tls;
 use crate::raft::{Failure, Options};
-use crate::shutdown::Tasks;
-use crate::wal::{self, Wal};
+use crate::storage::directory::Directory;
+use crate::storage::wal::{self, Wal};
 
 /// How long a stop waits for the node's background tasks to end.
 const TASKS_TIMEOUT: Duration = Duration::from_secs(10);

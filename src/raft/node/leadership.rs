@@ -16,6 +16,7 @@ use super::core::Core;
 use super::epochs::Epochs;
 use super::host::Host;
 use crate::model::{Command, Level, Operation, Policy, Principal, RegistryChange, Settings, Transaction};
+use crate::platform::system::random_id;
 use crate::raft::apply::{Raft, Replica};
 use crate::raft::cluster::{VoterDisks, elected_term};
 use crate::raft::log::HardState;
@@ -25,7 +26,6 @@ use crate::raft::propose::Batcher;
 use crate::raft::time::ClusterTime;
 use crate::raft::types::RoleChanges;
 use crate::raft::{Failure, Options, WriteError};
-use crate::system::random_id;
 
 /// After this time without its first entry, a leader tells its followers that it cannot serve.
 const FIRST_ENTRY_TIMEOUT: Duration = Duration::from_secs(2);

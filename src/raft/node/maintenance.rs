@@ -9,15 +9,15 @@ use openraft::async_runtime::WatchReceiver;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::group::Group;
-use crate::clock::ticks;
 use crate::model::{Class, ClockOffset, Level, Operation, Principal, RegistryChange, Touch, Transaction};
+use crate::platform::clock::ticks;
 use crate::raft::apply::SAMPLE_SIZE;
 use crate::raft::cluster::Notices;
 use crate::raft::peer::message::{Notes, PeerRequest};
 use crate::raft::proposal::WriteOptions;
 use crate::raft::read::{CONTACT_INTERVAL, Route};
 use crate::raft::time::CLOCK_ADVICE;
-use crate::wal::Room;
+use crate::storage::wal::Room;
 
 /// How often the leader checks whether a key has expired or must be evicted.
 const DUE_INTERVAL: Duration = Duration::from_millis(100);

@@ -5,12 +5,12 @@ use tokio::time::{Duration, Instant};
 
 use super::group::Group;
 use super::handle::Node;
-use crate::allocator::without_thread_cache;
-use crate::clock::ticks;
+use crate::engine::store::Effects;
 use crate::model::Transaction;
+use crate::model::sizing::{Estimate, Load, MemoryUse, Sizing};
+use crate::platform::allocator::without_thread_cache;
+use crate::platform::clock::ticks;
 use crate::raft::apply::MemoryLimit;
-use crate::sizing::{Estimate, Load, MemoryUse, Sizing};
-use crate::store::Effects;
 
 /// How often the node checks whether its store is fragmented.
 const CHECK_INTERVAL: Duration = Duration::from_millis(200);

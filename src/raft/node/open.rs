@@ -22,7 +22,7 @@ use crate::raft::datadir::{Beginning, Claimed, Recovered, claim, recover_node};
 use crate::raft::founder::await_invitation;
 use crate::raft::options::off_runtime;
 use crate::raft::{Motive, OpenError, Options, Transport};
-use crate::wal;
+use crate::storage::wal;
 
 impl Node {
     /// Opens the node in `options.data_dir`. A new directory joins the cluster of its seeds, or creates one

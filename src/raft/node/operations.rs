@@ -9,12 +9,12 @@ use tokio::time::Instant;
 
 use super::handle::Node;
 use super::removal_watch::retire;
-use crate::boxed::{boxed, spawn_blocking};
-use crate::directory::Directory;
 use crate::model::{Level, NodeId};
+use crate::platform::boxed::{boxed, spawn_blocking};
 use crate::raft::cluster::{Cluster, Latencies, Members};
 use crate::raft::peer::message::AdminTask;
 use crate::raft::{ClusterError, OpenError, Retired};
+use crate::storage::directory::Directory;
 
 impl Node {
     /// The cluster as its leader sees it. If the leader does not answer, the cluster as this node sees it.

@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use crate::commands::{Replies, Turn};
+use crate::engine::commands::{Replies, Turn};
 use crate::raft::WriteError;
 use crate::raft::apply::{Settlement, Tagged};
 use crate::raft::peer::message::decode_replies;

@@ -4,14 +4,14 @@ use std::sync::Arc;
 
 use tokio::time::{Duration, sleep};
 
-use crate::boxed::spawn_blocking;
+use crate::platform::boxed::spawn_blocking;
+use crate::platform::shutdown::Tasks;
+use crate::platform::system::random_id;
 use crate::raft::bootstrap::{BootstrapState, PeerName};
 use crate::raft::datadir::Claimed;
 use crate::raft::inbound::{Dispatcher, Listener};
 use crate::raft::peer::{Secret, Tls};
 use crate::raft::{OpenError, Options, Transport};
-use crate::shutdown::Tasks;
-use crate::system::random_id;
 
 /// The time between two reads of the secret and the certificates.
 const RELOAD_INTERVAL: Duration = Duration::from_secs(1);

@@ -9,7 +9,7 @@ use std::sync::atomic::Ordering;
 use tokio::time::{Duration, Instant, sleep};
 
 use super::group::Group;
-use crate::clock::ticks;
+use crate::platform::clock::ticks;
 use crate::raft::cluster::{VoterDisks, elected_term};
 use crate::raft::propose::QuorumDisks;
 

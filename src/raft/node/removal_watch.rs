@@ -8,7 +8,7 @@ use openraft::async_runtime::WatchReceiver;
 use tokio::time::Duration;
 
 use super::host::Host;
-use crate::boxed::{join_all, spawn_blocking};
+use crate::platform::boxed::{join_all, spawn_blocking};
 use crate::raft::cluster::Members;
 use crate::raft::peer::message::{MembershipQuery, MembershipReply, PeerRequest, PeerResponse};
 use crate::raft::read::LeaderTracker;

@@ -7,7 +7,7 @@ use tokio::time::{Duration, sleep, timeout};
 use super::group::Group;
 use super::maintenance::SECOND;
 use super::memory::{FirstReports, Warnings};
-use crate::sizing::{DiskSizes, Load};
+use crate::model::sizing::{DiskSizes, Load};
 
 /// How often the sizes follow the load while entries arrive. A small store takes its size in writes within a few of these.
 const BUSY_INTERVAL: Duration = Duration::from_millis(10);

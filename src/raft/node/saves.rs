@@ -7,7 +7,7 @@ use tokio::time::sleep;
 use super::group::Group;
 use super::handle::Node;
 use super::maintenance::SECOND;
-use crate::boxed::boxed;
+use crate::platform::boxed::boxed;
 use crate::raft::{AdminError, Base, Saves};
 
 /// The snapshots of this node, for clients that do not wait for them.

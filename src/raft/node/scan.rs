@@ -14,10 +14,10 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::handle::{Consistency, Node};
+use crate::engine::store::{KeyScan, Store};
 use crate::model::limits::MAX_SCAN_BYTES;
 use crate::model::{Denial, Item, Kind, Listing, Principal, Timestamp};
 use crate::raft::ReadError;
-use crate::store::{KeyScan, Store};
 
 /// How long the node continues a nearly empty page.
 const PAGE_TIME_BUDGET: Duration = Duration::from_millis(10);

@@ -6,11 +6,11 @@ use tokio::time::{Duration, Instant};
 
 use super::group::Group;
 use super::handle::Node;
-use crate::commands::{InfoSource, ScriptConfig, ScriptLimits, ScriptStops, Tap};
+use crate::engine::commands::{InfoSource, ScriptConfig, ScriptLimits, ScriptStops, Tap};
+use crate::engine::store::Registry;
 use crate::model::Parameter;
 use crate::raft::peer::message::{KillScript, PeerRequest, PeerResponse, Subscribers};
 use crate::raft::read::Route;
-use crate::store::Registry;
 
 /// The scripts that this node runs as leader.
 #[derive(Clone, Copy)]

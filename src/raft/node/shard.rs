@@ -6,8 +6,8 @@ use std::sync::atomic::Ordering;
 use tokio::sync::watch;
 
 use super::handle::Node;
+use crate::engine::store::Store;
 use crate::model::ShardState;
-use crate::store::Store;
 
 impl Node {
     /// Whether the cluster has ever had a second shard. Takes no lock.

@@ -4,8 +4,8 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::{Duration, Instant};
 
-use crate::sizing::{Load, Sizing};
-use crate::wal::Wal;
+use crate::model::sizing::{Load, Sizing};
+use crate::storage::wal::Wal;
 
 /// How often the rate of writes and the size of the disk are measured.
 const MEASURE_INTERVAL: Duration = Duration::from_secs(1);

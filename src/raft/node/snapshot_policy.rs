@@ -6,11 +6,11 @@ use tokio::time::{Duration, Instant, timeout};
 
 use super::group::Group;
 use super::maintenance::SECOND;
-use crate::boxed::spawn_blocking;
-use crate::clock::ticks;
+use crate::model::sizing::DiskSizes;
+use crate::platform::boxed::spawn_blocking;
+use crate::platform::clock::ticks;
 use crate::raft::AdminError;
 use crate::raft::datadir::Losses;
-use crate::sizing::DiskSizes;
 
 /// Delay after a failed snapshot before the next attempt.
 const RETRY_DELAY: Duration = Duration::from_secs(10);

@@ -15,12 +15,12 @@ use super::group::Group;
 use super::host::Host;
 use super::peer_setup::PeerSetup;
 use super::removal_watch;
-use crate::boxed::{boxed, spawn_blocking};
+use crate::platform::boxed::{boxed, spawn_blocking};
 use crate::raft::apply::Raft;
 use crate::raft::datadir::Recovery;
 use crate::raft::log::GroupLog;
 use crate::raft::{Failure, OpenError, Options, WriteError};
-use crate::snapshot::Folder;
+use crate::storage::snapshot::Folder;
 
 /// How often a start checks whether its node leads.
 const ELECTED_INTERVAL: Duration = Duration::from_millis(10);

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::group::Group;
 use super::handle::Node;
-use crate::commands::Turn;
+use crate::engine::commands::Turn;
 use crate::model::{Demand, Key, Timestamp};
 use crate::raft::apply::{Sleeper, StreamMarks};
 

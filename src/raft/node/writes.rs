@@ -23,17 +23,17 @@ use tokio::time::{Duration, Instant, sleep, sleep_until, timeout_at};
 use super::group::Group;
 use super::handle::Node;
 use super::parked::Parked;
-use crate::boxed::boxed;
-use crate::commands::{Batch, Replies};
+use crate::engine::commands::{Batch, Replies};
 use crate::model::limits::MAX_ROUND_BYTES;
 use crate::model::{Fence, Level, Query, Tag, Transaction};
+use crate::platform::boxed::boxed;
+use crate::platform::telemetry::trace::Stages;
 use crate::raft::apply::{Settlement, Tagged};
 use crate::raft::peer::message::{Notes, PeerRequest, decode_replies};
 use crate::raft::proposal::{RoundReceiver, WriteOptions};
 use crate::raft::propose::{Write, forward_long};
 use crate::raft::read::Route;
 use crate::raft::{Reply, WriteError};
-use crate::telemetry::trace::Stages;
 
 /// How often a write past its failover deadline checks the leader.
 const LEADER_CHECK_INTERVAL: Duration = Duration::from_millis(50);

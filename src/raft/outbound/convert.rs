@@ -8,6 +8,7 @@ use openraft::raft::{
     TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 
+use crate::engine::store::StateHash;
 use crate::model::Timestamp;
 use crate::raft::apply::Checkpoint;
 use crate::raft::log::HardState;
@@ -17,8 +18,7 @@ use crate::raft::types::{
     LogId, TypeConfig, Vote, from_record, from_wal, to_record, to_wal, type_config, vote_from_wal,
     vote_to_wal,
 };
-use crate::store::StateHash;
-use crate::wal;
+use crate::storage::wal;
 
 /// A position in the log.
 pub(crate) fn log_id(id: &LogId) -> message::LogId {

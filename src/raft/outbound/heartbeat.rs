@@ -11,7 +11,7 @@ use tokio::time::{Duration, Instant, timeout};
 use super::convert;
 use super::rollback::RollbackDetector;
 use super::roster::{Heartbeat, Roster};
-use crate::boxed::boxed;
+use crate::platform::boxed::boxed;
 use crate::raft::peer::message::{Append, Appended, PeerRequest, PeerResponse};
 use crate::raft::peer::{CallError, Purpose, Rejection};
 use crate::raft::time::ClusterTime;

@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
+use crate::platform::telemetry::trace::Span;
 use crate::raft::log::EntryTraces;
 use crate::raft::peer::message::Append;
-use crate::telemetry::trace::Span;
 
 /// Keeps the spans of one stream of appends. The answers come in the order of the appends.
 pub(super) struct ReplicationSpans {

@@ -9,8 +9,8 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-use crate::member::Member;
 use crate::model::Level;
+use crate::model::member::Member;
 use crate::raft::Transport;
 use crate::raft::peer::message::{Envelope, PeerRequest, PeerResponse, Report};
 use crate::raft::peer::{CallError, Guard, Link, LocalIdentity, PeerBackoff, Purpose, Secret};
@@ -497,7 +497,7 @@ impl Roster {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::disk::{Disk, Faulty};
+    use crate::platform::disk::{Disk, Faulty};
     use crate::raft::types::GroupId;
 
     /// Goal: a lease starts when the heartbeat is sent, however late its answer comes, and holds only in its

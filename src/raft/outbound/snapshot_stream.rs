@@ -9,11 +9,11 @@ use tokio::time::sleep;
 
 use super::convert;
 use super::network::PeerNetwork;
-use crate::boxed::spawn_blocking;
+use crate::platform::boxed::spawn_blocking;
 use crate::raft::apply::Snapshot;
 use crate::raft::peer::{CallError, PeerBackoff, Purpose, message};
 use crate::raft::types::Vote;
-use crate::snapshot::Sending;
+use crate::storage::snapshot::Sending;
 
 /// Bytes of a snapshot in one message.
 const CHUNK_BYTES: usize = 1 << 20;

@@ -11,7 +11,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until, timeout};
 
 use super::error::CallError;
-use crate::system::random_id;
+use crate::platform::system::random_id;
 
 /// Purpose of a connection to a member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

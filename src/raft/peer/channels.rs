@@ -104,7 +104,7 @@ impl Service<Uri> for Connector {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::disk::{Real, replace};
+    use crate::platform::disk::{Real, replace};
     use crate::raft::peer::Secret;
 
     /// Goal: calls leave the connections of a secret as soon as it is no longer the first.

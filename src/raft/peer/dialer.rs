@@ -22,8 +22,8 @@ use super::guard::Rejection;
 use super::revocable::ProvenSecret;
 use super::secret::Secret;
 use super::transport::{Connection, Transport};
-use crate::boxed::boxed;
-use crate::member::check_address;
+use crate::model::member::check_address;
+use crate::platform::boxed::boxed;
 
 /// How long a connection may take to open.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);

@@ -28,7 +28,7 @@ use super::error::CallError;
 use super::guard::Rejection;
 use super::message::{Opened, Opening};
 use super::transport::Connection;
-use crate::clock::ticks;
+use crate::platform::clock::ticks;
 
 /// The first byte of a connection, after its challenge.
 pub(crate) const FRAMED: u8 = 0x89;

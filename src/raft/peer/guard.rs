@@ -10,8 +10,8 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use tokio::time::{Duration, Instant};
 
-use crate::member::Member;
 use crate::model::Level;
+use crate::model::member::Member;
 use crate::raft::peer::message::{Envelope, MemberId};
 use crate::raft::types::GroupId;
 

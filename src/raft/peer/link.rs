@@ -29,8 +29,8 @@ use super::multiplex::{Answers, Connecting, MultiplexedStream};
 use super::pieces;
 use super::secret::Secret;
 use super::transport::Transport;
-use crate::boxed::boxed;
 use crate::model::limits::MAX_ROUND_BYTES;
+use crate::platform::boxed::boxed;
 use crate::raft::peer::message::{self, Envelope, Forward, Opening, StreamedRequest, StreamedResponse};
 use bytes::Bytes;
 

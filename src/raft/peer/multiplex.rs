@@ -29,7 +29,7 @@ use tokio::time::Duration;
 use super::error::CallError;
 use super::framed::Messages;
 use super::revocable::ProvenSecret;
-use crate::boxed::boxed;
+use crate::platform::boxed::boxed;
 use crate::raft::peer::message::{Envelope, StreamedRequest, StreamedResponse};
 
 /// Most requests that wait to be sent. Further callers wait.

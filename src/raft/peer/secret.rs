@@ -13,8 +13,8 @@ use std::sync::Arc;
 use parking_lot::RwLock;
 
 use super::revocable::{ProvenConnections, ProvenSecret};
-use crate::disk::Disk;
-use crate::text;
+use crate::platform::disk::Disk;
+use crate::platform::text;
 
 /// Longest file that is read.
 const MAX_FILE_BYTES: u64 = 64 << 10;
@@ -128,7 +128,7 @@ fn is_comment(line: &[u8], is_alone: bool) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::disk::Real;
+    use crate::platform::disk::Real;
 
     impl Secret {
         fn accepts(&self, proven: &[u8]) -> bool {
@@ -142,7 +142,7 @@ mod tests {
         let path = directory.path().join("secret");
         let disk: Arc<dyn Disk> = Arc::new(Real);
         let write = |text: &str| {
-            crate::disk::replace(disk.as_ref(), directory.path(), "secret", text.as_bytes())
+            crate::platform::disk::replace(disk.as_ref(), directory.path(), "secret", text.as_bytes())
                 .expect("written");
         };
         write("the-new-secret-of-us\nthe-old-secret-of-us\n\n");
@@ -161,7 +161,7 @@ mod tests {
 
     fn loaded(content: &[u8]) -> Result<Secret, String> {
         let directory = tempfile::tempdir().expect("a directory");
-        crate::disk::replace(&Real, directory.path(), "secret", content).expect("written");
+        crate::platform::disk::replace(&Real, directory.path(), "secret", content).expect("written");
         Secret::load(&(Arc::new(Real) as _), Some(directory.path().join("secret")))
     }
 

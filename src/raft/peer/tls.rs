@@ -28,10 +28,10 @@ use tokio_rustls::{TlsAcceptor, TlsConnector};
 
 use super::transport::{Connection, Incoming, Transport, accept};
 use super::unproven::{MAX_UNPROVEN, UnprovenLimit};
-use crate::certificate::{self, Certificate, Handshake, Pem, date, wrong_with};
-use crate::clock::Clock;
-use crate::disk::Disk;
 use crate::model::Timestamp;
+use crate::platform::certificate::{self, Certificate, Handshake, Pem, date, wrong_with};
+use crate::platform::clock::Clock;
+use crate::platform::disk::Disk;
 use crate::raft::TlsFiles;
 
 /// Most concurrent handshakes. [`UnprovenLimit`] closes the oldest connection before there are so many.
@@ -285,8 +285,8 @@ mod tests {
     use rcgen::{BasicConstraints, CertificateParams, IsCa, Issuer, KeyPair, date_time_ymd};
 
     use super::*;
-    use crate::clock::ManualClock;
-    use crate::disk::{Faulty, replace};
+    use crate::platform::clock::ManualClock;
+    use crate::platform::disk::{Faulty, replace};
 
     const DIRECTORY: &str = "/tls";
     const DAY_MS: u64 = 86_400_000;

@@ -18,7 +18,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::time::{Duration, sleep};
 
 use super::revocable::{ProvenSecret, Revocable};
-use crate::telemetry::network;
+use crate::platform::telemetry::network;
 
 /// Delay after a failed accept. Without free file descriptors the next one would fail at once.
 const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(100);

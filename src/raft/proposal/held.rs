@@ -4,7 +4,7 @@ use tokio::sync::oneshot;
 use tokio::time::Instant;
 
 use super::budget::BudgetShare;
-use crate::commands::Replies;
+use crate::engine::commands::Replies;
 use crate::model::Tag;
 use crate::raft::WriteError;
 

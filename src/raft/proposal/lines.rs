@@ -21,10 +21,10 @@ use tokio::sync::Notify;
 use tokio::time::{Duration, sleep};
 
 use super::held::{Held, RoundSender};
-use crate::commands::{Batch, Turn};
+use crate::engine::commands::{Batch, Turn};
+use crate::engine::store::{Events, Store};
 use crate::model::{Cause, Demand, Key, Kind, Tag};
 use crate::raft::WriteError;
-use crate::store::{Events, Store};
 
 /// An offer lapses after this time, or at most twice that.
 const OFFER_TIME: Duration = Duration::from_millis(150);

@@ -17,9 +17,9 @@ use super::budget;
 use super::held::Held;
 use super::packing::InFlightSlot;
 use crate::model::{Answer, FailedCheck, Outcome, Query, Timestamp};
+use crate::platform::telemetry::trace::{Context, Span, Stages};
 use crate::raft::WriteError;
-use crate::telemetry::trace::{Context, Span, Stages};
-use crate::wal::Grant;
+use crate::storage::wal::Grant;
 
 /// The reply to a transaction.
 #[derive(Clone, Debug, PartialEq, Eq)]

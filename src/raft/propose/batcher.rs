@@ -19,17 +19,17 @@ use super::disks::{DiskSpace, Disks};
 use super::queue::{Phase, Queue, QueuedTransaction, is_seed};
 use super::rounds::Waiting;
 use super::script_thread::ScriptThread;
-use crate::boxed::boxed;
-use crate::commands::{self, Census};
+use crate::engine::commands::{self, Census};
 use crate::model::limits::{MAX_BATCH_BYTES, MAX_ROUND_BYTES, MAX_UNCHECKED_DELAY};
 use crate::model::{Fence, LogRoom, Principal, Query, Transaction, WriteKind};
+use crate::platform::boxed::boxed;
+use crate::platform::telemetry::trace::Stages;
 use crate::raft::apply::{LruSample, MemoryLimit};
 use crate::raft::proposal::{
     Budget, Caller, Evaluated, InFlight, Lines, ReplySender, Ticket, Wakeup, WriteOptions, wait_or_withdraw,
 };
 use crate::raft::{Reply, WriteError};
-use crate::telemetry::trace::Stages;
-use crate::wal::Wal;
+use crate::storage::wal::Wal;
 
 /// Takes transactions from callers and proposes them in log entries.
 pub(crate) struct Batcher {

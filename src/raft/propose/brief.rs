@@ -1,7 +1,7 @@
 //! Decides whether a round is brief. Only such a round runs on the thread that also sends the heartbeats. Any other one hands
 //! the other tasks to a second thread first, which takes longer than most commands do.
 
-use crate::commands::{Call, Flags, Terms};
+use crate::engine::commands::{Call, Flags, Terms};
 use crate::model::Database;
 
 /// The elements that the commands of a brief round may take from collections of any size.
@@ -40,7 +40,7 @@ pub(super) fn is_brief<'a>(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::commands::{Requests, find};
+    use crate::engine::commands::{Requests, find};
 
     /// The name of a key is its size.
     fn is_brief_times(line: &str, times: usize) -> bool {

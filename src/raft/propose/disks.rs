@@ -9,7 +9,7 @@ use tokio::time::{Instant, sleep};
 use crate::model::{LogRoom, Transaction, WriteKind};
 use crate::raft::WriteError;
 use crate::raft::proposal::WriteOptions;
-use crate::wal::{Admission, Grant, Lack, Urgency, Wal, append_bytes};
+use crate::storage::wal::{Admission, Grant, Lack, Urgency, Wal, append_bytes};
 
 /// How often a waiting write checks whether the disk has space again.
 pub(super) const SPACE_CHECK_INTERVAL: Duration = Duration::from_millis(10);

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::commands::{Batch, Replies};
+use crate::engine::commands::{Batch, Replies};
 use crate::model::limits::MAX_ROUND_BYTES;
 use crate::model::{Level, LogEntry, Query, Timestamp, Transaction, codec};
 use crate::raft::peer::message::{BatchMessage, Forward, Forwarded, Parts, QueryMessage, ReadAt, ReplyParts};

@@ -17,9 +17,9 @@ use tokio::time::{Instant, timeout_at};
 use super::batcher::Batcher;
 use super::queue::QueuedTransaction;
 use crate::model::{Outcome, Query, Tag, Timestamp, Transaction, WriteKind};
+use crate::platform::telemetry::trace::{Context, Stages};
 use crate::raft::WriteError;
 use crate::raft::proposal::{BudgetShare, Caller, Reply, ReplySender, Ticket, WriteOptions, WriteResult};
-use crate::telemetry::trace::{Context, Stages};
 
 /// A transaction that another member has forwarded.
 pub(crate) struct ForwardedWrite {
@@ -220,10 +220,10 @@ mod tests {
     use tokio::time::Duration;
 
     use super::*;
-    use crate::disk::Faulty;
     use crate::model::Command;
+    use crate::platform::disk::Faulty;
     use crate::raft::apply::{MemoryLimit, Replica};
-    use crate::wal::{Config, Identity, Wal};
+    use crate::storage::wal::{Config, Identity, Wal};
 
     fn batcher() -> Arc<Batcher> {
         let identity = Identity { cluster: 7, node: 1, incarnation: 1 };

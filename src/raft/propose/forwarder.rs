@@ -17,9 +17,10 @@ use tokio::sync::{Notify, oneshot};
 use tokio::time::{Duration, Instant, sleep, timeout, timeout_at};
 
 use super::forwardable::Forwardable;
-use crate::boxed::boxed;
 use crate::model::limits::MAX_UNCHECKED_DELAY;
 use crate::model::{Level, Tag};
+use crate::platform::boxed::boxed;
+use crate::platform::telemetry::trace::{self, Span};
 use crate::raft::WriteError;
 use crate::raft::outbound::PeerHandle;
 use crate::raft::peer::message::{Forward, TagsMessage, TransactionTrace};
@@ -28,7 +29,6 @@ use crate::raft::proposal::{
     Budget, CLIENT_CHECK_INTERVAL, InFlight, InFlightSlot, Packing, Ticket, Wakeup, WriteOptions, budget,
     wait_or_withdraw,
 };
-use crate::telemetry::trace::{self, Span};
 
 /// The forwarder waits for an answer until this long after the last deadline in the message.
 const ANSWER_GRACE: Duration = Duration::from_millis(500);

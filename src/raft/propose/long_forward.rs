@@ -10,14 +10,14 @@ use tokio::time::{Instant, timeout_at};
 
 use super::forwardable::Forwardable;
 use super::forwarder::time_for_leader;
-use crate::commands::{Batch, Replies};
+use crate::engine::commands::{Batch, Replies};
+use crate::engine::store::Fault;
 use crate::model::Level;
 use crate::raft::outbound::PeerHandle;
 use crate::raft::peer::message::{Forward, ReplyParts, StreamedRequest, TagsMessage};
 use crate::raft::peer::{CallError, Rejection};
 use crate::raft::proposal::WriteOptions;
 use crate::raft::{WriteError, run_long};
-use crate::store::Fault;
 
 /// Sends the batch once, and waits for its replies until the deadline.
 pub(crate) async fn forward_long(

@@ -9,9 +9,9 @@ use std::sync::{Arc, OnceLock, Weak};
 use bytes::Bytes;
 use tokio::time::{Duration, Instant};
 
+use crate::engine::store::{Footprint, Unapplied};
 use crate::raft::apply::Replica;
 use crate::raft::proposal::InFlightSlot;
-use crate::store::{Footprint, Unapplied};
 
 const PAUSE_AFTER_REJECTION: Duration = Duration::from_secs(1);
 

@@ -13,17 +13,17 @@ use super::queue::{Content, Next, Parcel, Queue, is_seed};
 use super::rounds::{self, Evaluation, Plan, Waiting};
 use super::serving::Serving;
 use super::staging;
-use crate::boxed::boxed;
+use crate::engine::store::Unapplied;
 use crate::model::{Fence, Level, LogEntry, LogRoom, Tag, Timestamp, Touch, WriteKind, codec};
+use crate::platform::boxed::boxed;
+use crate::platform::telemetry::trace::{Span, Stages};
 use crate::raft::WriteError;
 use crate::raft::apply::{Replica, Throttle};
 use crate::raft::commit::Committer;
 use crate::raft::outbound::Roster;
 use crate::raft::proposal::{Batch, InFlightSlot, ParcelKind, Proposal};
 use crate::raft::time::ClusterTime;
-use crate::store::Unapplied;
-use crate::telemetry::trace::{Span, Stages};
-use crate::wal::Urgency;
+use crate::storage::wal::Urgency;
 
 /// Most touches of the sample in one entry, so that apply does a bounded amount of work.
 const MAX_ENTRY_TOUCHES: usize = 1_024;

@@ -14,11 +14,11 @@ use bytes::Bytes;
 use super::disks::Disks;
 use super::fences::Fences;
 use super::rounds::Waiting;
+use crate::engine::store::Unapplied;
 use crate::model::{Command, FOREIGN_SENDER, Fence, Tag, Tags, Transaction};
 use crate::raft::WriteError;
 use crate::raft::peer::message::encode_reads;
 use crate::raft::proposal::{Caller, InFlight, InFlightSlot, Packing, ParcelKind};
-use crate::store::Unapplied;
 
 /// The reads of other shards' transactions in one entry. Without its reads, a write that loses its response stays unknown.
 const MAX_READS_BYTES: usize = 256 << 10;
@@ -237,7 +237,7 @@ mod tests {
     use tokio::time::{Duration, Instant};
 
     use super::*;
-    use crate::commands::{Batch, Terms};
+    use crate::engine::commands::{Batch, Terms};
     use crate::model::Command;
     use crate::raft::proposal::{Budget, BudgetShare, ReplySender, WriteOptions};
 

@@ -31,21 +31,21 @@ use tokio::time::{Duration, Instant};
 use super::brief::is_brief;
 use super::script_thread::{Lost, ScriptThread};
 use super::serving::{self, Admission, Serving};
-use crate::commands::{
+use crate::engine::commands::{
     Batch, Call, Census, InfoSource, Leader, Pace, Precedence, Replies, ScriptCalls, ScriptLimits, Status,
     Stop, Tap, Terms, Watchdog, evaluate,
 };
+use crate::engine::store::{Forecaster, KeyScan, Store, Unapplied, View};
 use crate::model::limits::MAX_ROUND_BYTES;
 use crate::model::{
     Base, Ceiling, ClockOffset, Key, Level, Listing, LogRoom, Mutation, Parameter, Principal, Round, Tag,
     Tags, Timestamp, Touch, Victims, codec,
 };
+use crate::platform::telemetry::trace::Stages;
 use crate::raft::apply::Replica;
 use crate::raft::peer::message::encode_replies;
 use crate::raft::proposal::{BudgetShare, Evaluated, Held, Lines, RoundReceiver, RoundSender};
 use crate::raft::{WriteError, run_long};
-use crate::store::{Forecaster, KeyScan, Store, Unapplied, View};
-use crate::telemetry::trace::Stages;
 
 /// A round begins no further command after this time, or at one of these sizes.
 const ROUND_TIME: Duration = Duration::from_millis(50);

@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 use tokio::sync::oneshot;
 use tokio::time::{Duration, timeout};
 
-use crate::commands::{InfoSource, ScriptConfig, ScriptStops, Tap, Watchdog};
+use crate::engine::commands::{InfoSource, ScriptConfig, ScriptStops, Tap, Watchdog};
 
 /// Lua limits the depth of C calls, and the libraries limit theirs. This holds the deepest nesting of a debug build.
 const STACK_BYTES: usize = 64 << 20;

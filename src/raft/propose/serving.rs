@@ -9,12 +9,12 @@ use std::sync::Arc;
 use tokio::sync::oneshot;
 use tokio::time::{Duration, Instant};
 
-use crate::commands::{Batch, Call, Parking, Replies, Requests, Terms, Turn};
+use crate::engine::commands::{Batch, Call, Parking, Replies, Requests, Terms, Turn};
+use crate::engine::store::{Fault, Rights, View};
 use crate::model::{Demand, Key, Kind, Mutation, Tag, Timestamp, Victims};
 use crate::raft::apply::Replica;
 use crate::raft::outbound::Roster;
 use crate::raft::proposal::{Held, LineState, Lines, RoundReceiver, Way};
-use crate::store::{Fault, Rights, View};
 
 /// The longest reply to a parked attempt. Its client has set no memory aside, so it gets an offer for a longer one.
 const MAX_REPLY_BYTES: usize = 64 << 10;

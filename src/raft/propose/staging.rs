@@ -18,7 +18,7 @@ use crate::raft::WriteError;
 use crate::raft::apply::Replica;
 use crate::raft::commit::Committer;
 use crate::raft::proposal::{Held, Proposal};
-use crate::wal::Urgency;
+use crate::storage::wal::Urgency;
 
 /// A round that names more elements would keep reads waiting for tens of milliseconds.
 const STAGED_ELEMENTS: usize = 1 << 15;

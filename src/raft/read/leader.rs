@@ -11,7 +11,7 @@ use openraft::async_runtime::WatchReceiver;
 use parking_lot::Mutex;
 use tokio::time::{Duration, Instant, timeout_at};
 
-use crate::member::Member;
+use crate::model::member::Member;
 use crate::raft::apply::Raft;
 use crate::raft::log::{HardState, is_quorum};
 use crate::raft::outbound::{PeerHandle, Roster};

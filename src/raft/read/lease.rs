@@ -21,12 +21,12 @@ use tokio::time::{Duration, Instant, sleep, sleep_until};
 
 use super::leader::Route;
 use super::read_index::{LEASE_SHARE, ReadBarrier};
-use crate::clock::Clock;
+use crate::engine::store::Footprint;
 use crate::model::{Key, Level, Timestamp};
+use crate::platform::clock::Clock;
 use crate::raft::log::{GroupLog, MAX_READ_LEASE};
 use crate::raft::peer::message::{LeaseGrant, LeaseRequest, PeerRequest, PeerResponse};
 use crate::raft::types::from_record;
-use crate::store::Footprint;
 
 const RENEWAL_INTERVAL: Duration = Duration::from_millis(60);
 

@@ -50,8 +50,8 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Duration, Instant, Sleep, sleep, timeout_at};
 
 use super::leader::{LeaderTracker, Route};
-use crate::member::Member;
 use crate::model::Timestamp;
+use crate::model::member::Member;
 use crate::raft::ReadError;
 use crate::raft::apply::Replica;
 use crate::raft::log::{HardState, MAX_READ_LEASE, is_quorum};
@@ -61,7 +61,7 @@ use crate::raft::peer::message::{Confirm, LeaseGrant, PeerRequest, PeerResponse,
 use crate::raft::proposal::gather;
 use crate::raft::time::{ClusterTime, MIN_CLOCK_RATE_PERCENT};
 use crate::raft::types::{Vote, vote_from_wal};
-use crate::wal;
+use crate::storage::wal;
 
 /// How long a round may take: a follower of five voters needs two round trips. A reader whose deadline is later joins the next
 /// round.

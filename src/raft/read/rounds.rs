@@ -5,7 +5,7 @@ use std::sync::Arc;
 use tokio::time::Instant;
 
 use super::read_index::ReadBarrier;
-use crate::commands::Replies;
+use crate::engine::commands::Replies;
 use crate::raft::WriteError;
 use crate::raft::proposal::Evaluated;
 

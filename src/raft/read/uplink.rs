@@ -8,7 +8,7 @@ use std::sync::atomic::Ordering;
 use tokio::time::{Duration, Instant};
 
 use super::leader::{LeaderTracker, Route};
-use crate::clock::ticks;
+use crate::platform::clock::ticks;
 use crate::raft::peer::CallError;
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);

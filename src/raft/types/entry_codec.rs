@@ -18,9 +18,9 @@ use openraft::{EntryPayload, Membership};
 use rmp::{decode, encode};
 
 use super::type_config::{Entry, LogId, Payload, StoredMembership, from_wal, to_wal};
-use crate::member::Member;
+use crate::model::member::Member;
 use crate::raft::proposal::Proposal;
-use crate::wal;
+use crate::storage::wal;
 
 const BLANK: u8 = 0x80;
 const MEMBERSHIP: u8 = 0x81;

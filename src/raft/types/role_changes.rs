@@ -8,7 +8,7 @@ use openraft::metrics::RaftServerMetrics;
 
 use super::type_config::TypeConfig;
 use super::watch::{Receiver, Watch};
-use crate::boxed::boxed;
+use crate::platform::boxed::boxed;
 
 pub(crate) struct RoleChanges(Receiver<()>);
 

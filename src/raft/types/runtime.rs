@@ -13,8 +13,8 @@ use tokio::time::{Sleep, Timeout};
 
 use super::mpsc::Mpsc;
 use super::watch::Watch;
-use crate::boxed::boxed;
-use crate::system::random_id;
+use crate::platform::boxed::boxed;
+use crate::platform::system::random_id;
 
 #[derive(Debug)]
 pub(crate) struct Runtime(TokioRuntime);

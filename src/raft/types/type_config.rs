@@ -8,16 +8,16 @@ use openraft::type_config::alias;
 use openraft::vote::RaftLeaderId;
 
 use super::runtime::Runtime;
-use crate::member::Member;
+use crate::model::member::Member;
 use crate::raft::proposal::Proposal;
-use crate::wal;
+use crate::storage::wal;
 
 /// The number of a raft group. Every record in the log and every message between members names its group.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct GroupId(pub(crate) u16);
 
 /// The only group that a node opens.
-pub(crate) const GROUP: GroupId = GroupId(crate::directory::GROUP);
+pub(crate) const GROUP: GroupId = GroupId(crate::storage::directory::GROUP);
 
 /// How Kvorum instantiates openraft: one leader a term, entries that share their bytes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]

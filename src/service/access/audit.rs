@@ -4,14 +4,14 @@ use std::future::Future;
 use std::sync::Arc;
 
 use super::authorizer::Authorizer;
-use crate::boxed::boxed;
-use crate::history::Audit;
 use crate::model::{Principal, Timestamp};
+use crate::platform::boxed::boxed;
 use crate::service::caller::Origin;
 use crate::service::context::{Context, Requester};
 use crate::service::error::Error;
 use crate::service::logins::Logins;
 use crate::service::stats::{NO_HISTORY, StatsHistory};
+use crate::storage::history::Audit;
 
 /// Most entries of an answer.
 const MOST: usize = 1_000;

@@ -13,9 +13,11 @@ use std::sync::OnceLock;
 use tokio::time::Instant;
 
 use super::configured::ConfiguredUsers;
-use crate::boxed::boxed;
-use crate::commands::{Call, Failure, Refusal, Spec, check_admin, check_keys, check_restrictions, refusal};
+use crate::engine::commands::{
+    Call, Failure, Refusal, Spec, check_admin, check_keys, check_restrictions, refusal,
+};
 use crate::model::{Access, Patterns, Principal, Role, Scope, UserName};
+use crate::platform::boxed::boxed;
 use crate::raft::{Consistency, Node, Permit, ReadError};
 use crate::service::config::Config;
 use crate::service::error::Error;

@@ -8,8 +8,8 @@ use std::sync::atomic::Ordering::SeqCst;
 
 use parking_lot::{RwLock, RwLockReadGuard};
 
-use crate::auth::{Hidden, Password};
 use crate::model::{PasswordHash, Permissions, User, UserName};
+use crate::platform::auth::{Hidden, Password};
 
 /// The users of the `user` directives or of the `aclfile`.
 pub(crate) type DeclaredUsers = BTreeMap<UserName, DeclaredUser>;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::acl_passwords::{NO_SUCH_PASSWORD, PasswordRules};
 use super::acl_rules::AclUser;
 use super::login::{Accounts, LAST_ADMIN, new_password, user_name};
-use crate::commands::{Call, Flags, Refusal, all, check_admin, names_singly, refusal};
+use crate::engine::commands::{Call, Flags, Refusal, all, check_admin, names_singly, refusal};
 use crate::model::{
     AccountChange, AllKeys, PasswordHash, Permissions, Principal, Role, ShardId, User, UserId, UserName,
 };

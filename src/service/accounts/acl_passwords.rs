@@ -1,7 +1,7 @@
 //! The rules of ACL SETUSER that concern the password.
 
-use crate::auth::Password;
 use crate::model::PasswordHash;
+use crate::platform::auth::Password;
 use crate::service::error::Error;
 use crate::service::logins::Logins;
 

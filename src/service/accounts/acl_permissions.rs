@@ -13,7 +13,7 @@
 use std::collections::BTreeSet;
 
 use super::acl_rules::{AclUser, rules_of};
-use crate::commands::{Flags, Spec, all, allows};
+use crate::engine::commands::{Flags, Spec, all, allows};
 use crate::model::{
     Access, AllKeys, Channels, Grant, KeyPattern, Modes, Pattern, Patterns, Permissions, Reach, Restrictions,
     Role, Shape,

@@ -1,6 +1,6 @@
 //! [`AclUser`]: reads and writes the ACL rules of Redis.
 
-use crate::commands::{Flags, Spec, all, allows, is_absent, is_rule_name, names_singly};
+use crate::engine::commands::{Flags, Spec, all, allows, is_absent, is_rule_name, names_singly};
 use crate::model::{Access, AllKeys, Channels, Grant, KeyPattern, Modes, Pattern, Permissions, Reach, Role};
 
 /// A user in the terms of Redis, without the password.

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use super::login::{Accounts, new_password, user_name};
-use crate::auth::{Hidden, Password};
 use crate::model::{AccountChange, PasswordHash, Principal, Role, User};
+use crate::platform::auth::{Hidden, Password};
 use crate::service::error::Error;
 
 /// How a password compares with that of the admin.

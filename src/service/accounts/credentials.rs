@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use super::login::{Accounts, label};
 use super::views::{CredentialView, Me, UserView};
-use crate::auth::{Hidden, Secret};
 use crate::model::{
     AccountChange, CredentialId, CredentialKind, NewCredential, Permissions, Principal, Role, Ttl, User,
     UserId, UserName,
 };
+use crate::platform::auth::{Hidden, Secret};
 use crate::raft::{self, Consistency, Rights};
 use crate::service::context::Requester;
 use crate::service::error::Error;

@@ -7,8 +7,8 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use super::login::Accounts;
 use super::withdrawn::without_mark;
-use crate::auth::{Hidden, Password};
 use crate::model::{AccountChange, PasswordHash, Permissions, Principal, User};
+use crate::platform::auth::{Hidden, Password};
 use crate::service::access::{ConfiguredUsers, DeclaredUsers};
 use crate::service::context::Requester;
 use crate::service::error::Error;

@@ -4,8 +4,8 @@ use std::sync::atomic::Ordering::{self, Relaxed};
 use std::time::Duration;
 
 use super::login::{Accounts, new_password, user_name};
-use crate::auth::Hidden;
 use crate::model::{AccountChange, Permissions, Principal};
+use crate::platform::auth::Hidden;
 use crate::raft::Consistency;
 use crate::service::error::Error;
 

@@ -7,11 +7,11 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::login::Accounts;
-use crate::auth::{Hidden, Password, Presented, Secret};
 use crate::model::{
     AccountChange, Accounted, Command, Credential, CredentialId, CredentialKind, Mode, Outcome, Principal,
     SecretHash, Timestamp, Transaction, User, UserName,
 };
+use crate::platform::auth::{Hidden, Password, Presented, Secret};
 use crate::raft::Consistency;
 use crate::service::caller::{Origin, SessionChange};
 use crate::service::context::Context;

@@ -5,13 +5,13 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use super::views::{Me, UserView};
-use crate::auth::{Hidden, Password, Presented, Secret};
-use crate::boxed::boxed;
 use crate::model::limits::MAX_LABEL_BYTES;
 use crate::model::{
     AccountChange, Accounted, Command, CredentialId, CredentialKind, Mode, NewCredential, Outcome,
     Permissions, Principal, Transaction, Ttl, User, UserId, UserName,
 };
+use crate::platform::auth::{Hidden, Password, Presented, Secret};
+use crate::platform::boxed::boxed;
 use crate::raft::{Consistency, Node};
 use crate::service::access::{AuditTrail, Authorizer};
 use crate::service::caller::{Origin, SessionChange};

@@ -4,13 +4,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::{Credentials, Identity, NewUser};
-use crate::auth::{Hidden, Presented};
-use crate::clock::ManualClock;
-use crate::disk::Faulty;
 use crate::model::{Permissions, Principal, Timestamp};
+use crate::platform::auth::{Hidden, Presented};
+use crate::platform::clock::ManualClock;
+use crate::platform::disk::Faulty;
 use crate::raft::{Node, Options};
 use crate::service::{Config, Error, Kv, Origin, SessionChange};
-use crate::wal;
+use crate::storage::wal;
 
 const NAME: &str = "ada";
 const PASSWORD: &str = "correct horse";

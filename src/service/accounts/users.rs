@@ -2,8 +2,8 @@
 
 use super::login::{Accounts, new_password, user_name};
 use super::views::UserView;
-use crate::auth::Hidden;
 use crate::model::{AccountChange, Grant, Permissions, Principal, Role, UserName};
+use crate::platform::auth::Hidden;
 use crate::raft::Consistency;
 use crate::service::context::Requester;
 use crate::service::error::Error;

@@ -8,7 +8,7 @@ use base64::engine::general_purpose::STANDARD;
 use super::prefixes::{Prefixes, Usage};
 use crate::model::limits::MAX_RULE_PREFIX_BYTES;
 use crate::model::{Class, Database, Kind};
-use crate::text::shell_quoted;
+use crate::platform::text::shell_quoted;
 
 /// The number of largest keys in an analysis.
 const LARGEST_KEYS: usize = 20;

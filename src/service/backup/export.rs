@@ -5,10 +5,10 @@ use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 
 use super::stream::{Backup, PIECE_BYTES, send};
-use crate::boxed::spawn_blocking;
+use crate::engine::rdb::{Dialect, Writer};
 use crate::model::ClockOffset;
-use crate::rdb::{Dialect, Writer};
-use crate::snapshot::{self, Content, stream_contents};
+use crate::platform::boxed::spawn_blocking;
+use crate::storage::snapshot::{self, Content, stream_contents};
 
 /// In memory, a collection takes less than this many times its size in the backup.
 const COLLECTION_FACTOR: u64 = 5;

@@ -6,9 +6,9 @@ use std::io;
 use tokio::sync::Semaphore;
 
 use super::whole::Backups;
-use crate::boxed::spawn_blocking;
-use crate::bucket::{Folder, Name};
 use crate::model::Timestamp;
+use crate::platform::boxed::spawn_blocking;
+use crate::storage::bucket::{Folder, Name};
 
 /// A listing outlives a caller that times out, so a bucket that hangs must not take a thread for each.
 static LISTING: Semaphore = Semaphore::const_new(1);

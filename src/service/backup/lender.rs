@@ -8,12 +8,12 @@ use parking_lot::Mutex;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, timeout};
 
-use crate::boxed::{boxed, spawn_blocking};
 use crate::model::codec::encode_shard_state;
+use crate::platform::boxed::{boxed, spawn_blocking};
 use crate::raft::message::{BackupRequest, BackupStep, HeldBackup, TakenMessage};
 use crate::raft::{self, AdminError, Consistency, Node};
 use crate::service::error::{Error, administration};
-use crate::snapshot;
+use crate::storage::snapshot;
 
 /// A snapshot is closed if no request for it arrives in this time.
 pub(super) const IDLE_TIMEOUT: Duration = Duration::from_secs(30);

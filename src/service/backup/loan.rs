@@ -9,9 +9,9 @@ use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::lender::{IDLE_TIMEOUT, Lender};
-use crate::boxed::boxed;
 use crate::model::codec::decode_shard_state;
 use crate::model::{Address, Shard, ShardId, ShardState};
+use crate::platform::boxed::boxed;
 use crate::raft::Taken;
 use crate::raft::message::{BackupRequest, BackupStep, ShardCall};
 use crate::service::context::Context;

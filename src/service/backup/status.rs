@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use crate::bucket::{Location, Retention};
 use crate::model::Timestamp;
+use crate::storage::bucket::{Location, Retention};
 
 /// The owner of a prefix rewrites `owner.json` this often, or once for each backup interval if shorter.
 const MAX_RENEWAL_INTERVAL: Duration = Duration::from_secs(60);

@@ -14,7 +14,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use tokio::sync::mpsc;
 
-use crate::boxed::{boxed, spawn_blocking};
+use crate::platform::boxed::{boxed, spawn_blocking};
 use crate::raft::{self, Taken};
 
 /// Length of a piece.

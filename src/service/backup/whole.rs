@@ -12,13 +12,13 @@ use super::lender::Lender;
 use super::loan::Loan;
 use super::status::BackupStatus;
 use super::stream::{Backup, send};
-use crate::boxed::{boxed, join_all};
 use crate::model::Phase;
+use crate::platform::boxed::{boxed, join_all};
 use crate::raft::{Node, Taken};
 use crate::service::access::AuditTrail;
 use crate::service::error::Error;
 use crate::service::shards::Shards;
-use crate::snapshot::{Listing, archive_header, is_partition};
+use crate::storage::snapshot::{Listing, archive_header, is_partition};
 
 /// How often the snapshots are taken before a backup fails because hash slots move.
 const MAX_ATTEMPTS: usize = 5;

@@ -8,7 +8,7 @@ use tokio::time::Instant;
 
 use super::own_pops::OwnPops;
 use super::patrol::{Conditions, Patrol};
-use crate::commands::{Batch, Call, Crossing, Replies, Requests, Terms};
+use crate::engine::commands::{Batch, Call, Crossing, Replies, Requests, Terms};
 use crate::model::{Placement, Shard};
 use crate::raft::{Consistency, Node};
 use crate::service::config::Config;

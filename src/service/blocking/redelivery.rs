@@ -20,10 +20,10 @@ use tokio::time::{Duration, Instant, sleep};
 
 use super::clients::{BlockedClients, send};
 use super::own_pops::{Fate, MAX_REPORTED, OpenPop};
-use crate::boxed::join_all;
-use crate::clock::ticks;
-use crate::commands::{Call, Terms};
+use crate::engine::commands::{Call, Terms};
 use crate::model::{HeldPop, PopId, Principal, Receipts, Shard};
+use crate::platform::boxed::join_all;
+use crate::platform::clock::ticks;
 use crate::service::error::Error;
 
 /// The leader returns a pop that its node has neither confirmed nor renewed for this long.

@@ -18,9 +18,9 @@ use tokio::time::timeout;
 
 use super::clients::{BlockedClients, send};
 use super::own_pops::OpenPop;
-use crate::boxed::boxed;
-use crate::commands::{Parking, Replies, Terms, Turn, Wait};
+use crate::engine::commands::{Parking, Replies, Terms, Turn, Wait};
 use crate::model::{Demand, Key, Principal, Shard};
+use crate::platform::boxed::boxed;
 use crate::raft::{Parked, Sleeper, Unparked};
 use crate::service::context::Seat;
 

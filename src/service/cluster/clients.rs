@@ -6,7 +6,7 @@ use futures_util::stream::{FuturesUnordered, StreamExt};
 use tokio::time::Duration;
 
 use super::members::Members;
-use crate::boxed::boxed;
+use crate::platform::boxed::boxed;
 use crate::raft::message::{ClientsReply, ClientsRequest};
 
 const TIMEOUT: Duration = Duration::from_secs(2);

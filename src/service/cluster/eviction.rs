@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
-use crate::boxed::{boxed, try_join_all};
 use crate::model::{Class, EvictionRules, Principal, RuleTarget, Shard};
+use crate::platform::boxed::{boxed, try_join_all};
 use crate::raft::{ClassStats, Node};
 use crate::service::access::{AuditTrail, Authorizer};
 use crate::service::config::Config;

@@ -1,7 +1,7 @@
 //! The rule of `keep_keys`: which changes of the limits can cost keys. The command line and the nodes both ask it.
 
 use crate::model::{Policy, StoreLimits};
-use crate::text::{grouped, readable_bytes};
+use crate::platform::text::{grouped, readable_bytes};
 
 impl StoreLimits {
     /// How a change to the `new` limits endangers a store of this size, if it does.

@@ -7,8 +7,8 @@ use tokio::time::Instant;
 
 use super::condition::outage;
 use super::probes::Probes;
-use crate::boxed::boxed;
 use crate::model::{Level, NodeId, Principal};
+use crate::platform::boxed::boxed;
 use crate::raft::{Cluster, Latencies, Node, Status, check_address};
 use crate::service::access::{AuditTrail, Authorizer};
 use crate::service::config::Config;

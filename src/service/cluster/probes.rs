@@ -12,8 +12,8 @@ use futures_util::FutureExt;
 use parking_lot::Mutex;
 use tokio::time::{Duration, Instant, sleep};
 
-use crate::boxed::join_all;
 use crate::model::NodeId;
+use crate::platform::boxed::join_all;
 use crate::raft::Node;
 use crate::raft::message::Probe;
 

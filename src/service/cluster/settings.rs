@@ -4,12 +4,12 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
-use crate::boxed::boxed;
-use crate::commands::{Batch, Call, Lookup, Requests, Terms};
+use crate::engine::commands::{Batch, Call, Lookup, Requests, Terms};
 use crate::model::{
     Assignment, Command, Eviction, Mode, Outcome, Parameter, Policy, Prefixes, Principal, SETTINGS, Setting,
     SettingType, SettingValue, SettingsChange, Storage, StoreLimits, Transaction,
 };
+use crate::platform::boxed::boxed;
 use crate::raft::{Consistency, Node};
 use crate::service::access::{AuditTrail, Authorizer};
 use crate::service::config::Config;

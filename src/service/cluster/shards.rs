@@ -3,8 +3,8 @@
 use std::future::Future;
 use std::sync::Arc;
 
-use crate::boxed::boxed;
 use crate::model::{KeyScope, Placement, Principal, Rule, ShardId};
+use crate::platform::boxed::boxed;
 use crate::raft::{Node, check_address};
 use crate::service::access::{AuditTrail, Authorizer};
 use crate::service::context::Requester;

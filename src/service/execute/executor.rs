@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use super::long_reads::LongReads;
-use crate::boxed::boxed;
 use crate::model::{Answer, Command, Denial, Outcome, Principal, Query, Transaction};
+use crate::platform::boxed::boxed;
 use crate::raft::{Consistency, Node, Read, Reply};
 use crate::service::access::{AuditTrail, Authorizer};
 use crate::service::context::Context;

@@ -1,6 +1,6 @@
 //! [`Job`]: the circumstances of some commands, and the steps before and after their evaluation.
 
-use crate::commands::{self, Call, Lookup, Replies, Request, Terms};
+use crate::engine::commands::{self, Call, Lookup, Replies, Request, Terms};
 use crate::model::Key;
 use crate::raft::Consistency;
 use crate::service::context::Context;

@@ -7,7 +7,7 @@
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout_at};
 
-use crate::commands::{Call, Pace, Replies, Status, Terms, evaluate};
+use crate::engine::commands::{Call, Pace, Replies, Status, Terms, evaluate};
 use crate::raft::{View, run_long};
 use crate::service::error::Error;
 

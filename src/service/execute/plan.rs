@@ -10,7 +10,7 @@ use std::vec;
 use super::executor::Executor;
 use super::job::Job;
 use super::read_limit::value_bytes;
-use crate::commands::{
+use crate::engine::commands::{
     Call, Counts, Failure, Output, Plan, Protocol, Replies, Results, Shape, Terms, positioned,
 };
 use crate::model::limits::{MAX_TRANSACTION_BYTES, MAX_TRANSACTION_COMMANDS, MAX_VALUE_BYTES};

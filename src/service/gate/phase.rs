@@ -10,10 +10,14 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::sessions::RedisSessions;
-use crate::boxed::boxed;
-use crate::commands::InfoSource;
-use crate::history::{Durations, Sample};
+use crate::engine::commands::InfoSource;
 use crate::model::{NodeId, Timestamp};
+use crate::platform::boxed::boxed;
+use crate::platform::telemetry::metrics::{
+    BUILD, CERTIFICATE_EXPIRY, CLIENT_MEMORY, CLIENT_MEMORY_WAITING, DEPLOYMENT, Sheet, TELEMETRY_DROPPED,
+    UPTIME,
+};
+use crate::platform::telemetry::{Deployment, Signal, dropped, network};
 use crate::service::caller::Caller;
 use crate::service::client_options::ClientOptions;
 use crate::service::context::Requester;
@@ -21,11 +25,7 @@ use crate::service::error::Error;
 use crate::service::kv::Kv;
 use crate::service::memory::MemoryBudget;
 use crate::service::stats::Traffic;
-use crate::telemetry::metrics::{
-    BUILD, CERTIFICATE_EXPIRY, CLIENT_MEMORY, CLIENT_MEMORY_WAITING, DEPLOYMENT, Sheet, TELEMETRY_DROPPED,
-    UPTIME,
-};
-use crate::telemetry::{Deployment, Signal, dropped, network};
+use crate::storage::history::{Durations, Sample};
 
 const NOT_READY: Error = Error::Unavailable("the node is not ready to serve");
 

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use futures_util::stream::BoxStream;
 
-use crate::commands::Requests;
+use crate::engine::commands::Requests;
 use crate::model::Database;
 use crate::raft::Consistency;
 use crate::raft::message::{ClientsReply, ClientsRequest};

@@ -9,9 +9,9 @@ use tokio::runtime::Handle;
 use tokio::time::Instant;
 
 use super::phase::Gate;
-use crate::boxed::boxed;
 use crate::model::codec::{decode_catalog, encode_catalog};
 use crate::model::{Denial, Outcome, Principal, Tag};
+use crate::platform::boxed::boxed;
 use crate::raft::message::{
     ExecuteReply, ListReply, OrderedReply, ReplyMessage, ShardCall, ShardReply, ShardRequest, ShardResponse,
     WriteTag, decode_replies,

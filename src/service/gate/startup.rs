@@ -8,7 +8,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use tokio::time::{Duration, Instant, sleep};
 
 use super::phase::Gate;
-use crate::boxed::boxed;
+use crate::platform::boxed::boxed;
 use crate::raft::Consistency;
 use crate::service::error::Error;
 use crate::service::kv::Kv;

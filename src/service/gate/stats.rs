@@ -11,9 +11,8 @@ use futures_util::FutureExt;
 use tokio::time::Instant;
 
 use super::phase::Gate;
-use crate::boxed::join_all;
-use crate::history::{Durations, FIGURES, Sample};
 use crate::model::{NodeId, Principal, Shard, ShardId, Timestamp};
+use crate::platform::boxed::join_all;
 use crate::raft::message::{CompactionRequest, HistoryEntry, ShardCall, ShardStats};
 use crate::raft::{StatsReply, StatsRequest, StatsSample};
 use crate::service::context::{Context, Requester};
@@ -21,6 +20,7 @@ use crate::service::error::Error;
 use crate::service::kv::Kv;
 use crate::service::shards::reply_of;
 use crate::service::stats::{MAX_POINTS, NO_HISTORY, Percentiles, Point, growth};
+use crate::storage::history::{Durations, FIGURES, Sample};
 
 /// The counters of clients' requests.
 const SUMMED: [&str; 6] = ["gets", "sets", "deletes", "others", "hits", "misses"];

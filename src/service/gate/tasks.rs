@@ -4,7 +4,7 @@ use std::future::{Future, pending};
 use std::sync::Arc;
 
 use super::phase::Gate;
-use crate::boxed::boxed;
+use crate::platform::boxed::boxed;
 use crate::service::backup::BackupSchedule;
 use crate::service::context::Requester;
 use crate::service::error::Error;

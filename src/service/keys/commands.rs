@@ -8,15 +8,17 @@ use tokio::time::Instant;
 use super::span::Traced;
 use super::strings::Keys;
 use super::work_time::work_time;
-use crate::boxed::boxed;
-use crate::commands::{Call, Crossing, Protocol, Replies, Requests, Terms, Token, Tokens, Unit, renames};
+use crate::engine::commands::{
+    Call, Crossing, Protocol, Replies, Requests, Terms, Token, Tokens, Unit, renames,
+};
 use crate::model::Database;
+use crate::platform::boxed::boxed;
+use crate::platform::telemetry::trace::{self, Sampled};
 use crate::raft::Consistency;
 use crate::service::context::{Context, Requester};
 use crate::service::error::Error;
 use crate::service::execute::{Executed, Job, call, check};
 use crate::service::stats::Timed;
-use crate::telemetry::trace::{self, Sampled};
 
 impl Keys {
     /// Runs one data command that does not block, and returns its reply in RESP3. `consistency` applies if it only reads.

@@ -5,7 +5,7 @@ use std::future::ready;
 use std::iter::once;
 
 use super::strings::Keys;
-use crate::commands::{Requests, Terms};
+use crate::engine::commands::{Requests, Terms};
 use crate::model::code::Code;
 use crate::model::codec::{decode_import, encode_import};
 use crate::model::limits::MAX_READ_BYTES;

@@ -6,8 +6,8 @@
 use std::pin::pin;
 
 use super::strings::Keys;
-use crate::boxed::boxed;
 use crate::model::{Database, Key, Listing, Query, Timestamp, Transaction};
+use crate::platform::boxed::boxed;
 use crate::raft::{Consistency, KeyScan, Read, Reply};
 use crate::service::context::{Context, Requester};
 use crate::service::error::Error;

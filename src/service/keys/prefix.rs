@@ -9,8 +9,8 @@ use bytes::Bytes;
 use tokio::time::{Instant, timeout_at};
 
 use super::strings::Keys;
-use crate::boxed::boxed;
 use crate::model::{Command, Condition, Database, Key, Listing, Mode, OrderedScan, Outcome, Transaction};
+use crate::platform::boxed::boxed;
 use crate::raft::{Consistency, KeyScan};
 use crate::service::context::Requester;
 use crate::service::error::Error;

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 
 use super::strings::Keys;
-use crate::boxed::join_all;
+use crate::platform::boxed::join_all;
 use crate::raft::Consistency;
 use crate::raft::message::ShardCall;
 use crate::service::context::{Context, Requester};

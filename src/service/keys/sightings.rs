@@ -4,7 +4,7 @@ use std::fmt;
 use std::pin::pin;
 
 use super::strings::Keys;
-use crate::commands::Absence;
+use crate::engine::commands::Absence;
 use crate::model::{Answer, Key, Query, Version};
 use crate::raft::message::{AbsenceMessage, ShardCall, Work};
 use crate::raft::{Consistency, TrackedKey};

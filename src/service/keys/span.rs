@@ -2,11 +2,11 @@
 
 use futures_util::future::Either;
 
-use crate::commands::Call;
+use crate::engine::commands::Call;
 use crate::model::Database;
+use crate::platform::telemetry::trace::{Sampled, Span};
 use crate::service::error::Error;
 use crate::service::stats::failure;
-use crate::telemetry::trace::{Sampled, Span};
 
 /// Commands that run together.
 pub(crate) struct Traced<'a> {

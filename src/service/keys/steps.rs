@@ -2,8 +2,8 @@
 
 use super::batch::{Guesses, Planned, Step, StepDone};
 use super::strings::Keys;
-use crate::boxed::boxed;
 use crate::model::{Answer, Check, Query, Timestamp};
+use crate::platform::boxed::boxed;
 use crate::raft::{Consistency, Reply};
 use crate::service::context::{Context, Requester};
 use crate::service::error::Error;

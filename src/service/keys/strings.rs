@@ -5,11 +5,11 @@ use std::sync::atomic::AtomicU64;
 
 use bytes::Bytes;
 
-use crate::boxed::boxed;
 use crate::model::{
     Answer, Check, Command, Condition, Database, Expiry, Key, Mode, Outcome, Principal, Query, StoreLimits,
     Transaction, Version,
 };
+use crate::platform::boxed::boxed;
 use crate::raft::{Node, Reply};
 use crate::service::access::{AuditTrail, Authorizer};
 use crate::service::config::Config;

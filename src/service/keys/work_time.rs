@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::commands::Call;
+use crate::engine::commands::Call;
 use crate::raft::Node;
 
 /// A command or a transaction is large from either of these sizes on.

@@ -5,10 +5,7 @@ use std::sync::atomic::Ordering;
 
 use super::parts::Kv;
 use crate::model::{Class, Database, Policy, Timestamp};
-use crate::raft::{Figures, LeaderFigures, Status, StoreStatus};
-use crate::service::backup::Standing;
-use crate::service::logins::Logins;
-use crate::telemetry::metrics::{
+use crate::platform::telemetry::metrics::{
     BACKUP_INTERVAL, BACKUP_LAST_SUCCESS, BACKUP_REJECTED, BLOCKED_CLIENTS, CERTIFICATE_EXPIRY, CLASS_BYTES,
     CLASS_EVICTIONS, CLASS_KEYS, CLOCK_OFFSET, CONTAINER_MEMORY_LIMIT, CROSS_SLOT_REQUESTS, DATABASE_KEYS,
     DISK_FREE, DISK_SIZE, EVICTION_POLICY, EVICTIONS, EXPIRATIONS, FORWARDED, HISTORY_DROPPED, HITS, KEYS,
@@ -22,6 +19,9 @@ use crate::telemetry::metrics::{
     WAL_BATCH_ENTRIES, WAL_BYTES, WAL_FSYNC_DURATION, WAL_POISONED, WAL_SEGMENTS, WAL_TORN_ENDS,
     WAL_TRUNCATIONS, WATCH_BUFFER, WATCHERS,
 };
+use crate::raft::{Figures, LeaderFigures, Status, StoreStatus};
+use crate::service::backup::Standing;
+use crate::service::logins::Logins;
 
 /// Microseconds and milliseconds in a second.
 const MICROS: u64 = 1_000_000;

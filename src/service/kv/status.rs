@@ -4,14 +4,14 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use super::parts::Kv;
-use crate::history::{Durations, Sample, Slow, SlowDetails};
 use crate::model::limits::MAX_VALUE_BYTES;
 use crate::model::{Database, Level, Policy, Principal, Timestamp};
+use crate::platform::telemetry;
 use crate::raft::{Base, Saves};
 use crate::service::caller::Caller;
 use crate::service::error::Error;
 use crate::service::stats::{Log, NO_HISTORY, Operations, Series, Stats, StatsHistory};
-use crate::telemetry;
+use crate::storage::history::{Durations, Sample, Slow, SlowDetails};
 
 impl Kv {
     /// The level in force, and the highest that this node understands.

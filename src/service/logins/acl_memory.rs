@@ -7,7 +7,7 @@ use std::mem::take;
 
 use parking_lot::Mutex;
 
-use crate::commands::{is_absent, is_rule_name};
+use crate::engine::commands::{is_absent, is_rule_name};
 use crate::model::{PasswordHash, UserName};
 
 /// More than a file has users. ACL SAVE fails for a user whose digest was dropped.

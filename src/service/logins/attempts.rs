@@ -11,8 +11,8 @@ use parking_lot::Mutex;
 use tokio::sync::{Mutex as AsyncMutex, OwnedMutexGuard};
 
 use super::recent::Recent;
-use crate::auth::{Password, Secret};
 use crate::model::PasswordHash;
+use crate::platform::auth::{Password, Secret};
 
 type Fingerprint = [u8; 32];
 

@@ -5,9 +5,9 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use tokio::sync::Semaphore;
 
-use crate::auth::Password;
-use crate::boxed::spawn_blocking;
 use crate::model::PasswordHash;
+use crate::platform::auth::Password;
+use crate::platform::boxed::spawn_blocking;
 use crate::service::Error;
 
 /// Most passwords hashed at a time: each takes a core for some 20 ms, and 19 MiB.

@@ -13,8 +13,8 @@ use super::attempts::Attempts;
 use super::passwords::Passwords;
 use super::recent::Recent;
 use super::throttle::{Throttle, network};
-use crate::auth::Password;
 use crate::model::{CredentialId, PasswordHash};
+use crate::platform::auth::Password;
 use crate::service::Error;
 
 /// The result of a password check.

@@ -6,8 +6,8 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 use super::streams::Streams;
+use crate::model::sizing::Sizing;
 use crate::service::error::Error;
-use crate::sizing::Sizing;
 
 /// The budget of clients that have not logged in.
 const MAX_LOGIN_BYTES: u64 = 32 << 20;

@@ -7,7 +7,7 @@ use parking_lot::Mutex;
 use tokio::time::{Duration, Instant, sleep, timeout_at};
 
 use super::budget::{Claim, Grant, MemoryBudget};
-use crate::boxed::boxed;
+use crate::platform::boxed::boxed;
 use crate::service::error::Error;
 
 /// Bytes of a share that do not count. The limit on connections bounds their sum.

@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use crate::commands::Tail;
+use crate::engine::commands::Tail;
 
 /// By the id of the version.
 #[derive(Default)]

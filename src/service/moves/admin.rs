@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use super::catalog::{Moves, check_rules_at_rest, conflict};
 use super::sender::CANCELLED;
 use super::view::MoveView;
-use crate::boxed::try_join_all;
 use crate::model::{Catalog, HashSlot, Phase, ShardId};
+use crate::platform::boxed::try_join_all;
 use crate::service::error::Error;
 use crate::service::shards::{Load, plan};
 

@@ -7,10 +7,10 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
 use super::catalog::{DETAILS, Moves, addresses, check_rules_at_rest, conflict, state_of};
-use crate::boxed::join_all;
 use crate::model::{
     Catalog, Operation, Outcome, Phase, RegistryChange, Rule, Shard, ShardId, ShardState, SlotSet, Version,
 };
+use crate::platform::boxed::join_all;
 use crate::raft::message::StatusReply;
 use crate::raft::{CallError, Rejection};
 use crate::service::error::Error;

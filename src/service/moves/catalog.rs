@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::boxed::join_all;
 use crate::model::codec::decode_shard_state;
 use crate::model::{Address, Catalog, Operation, Outcome, Shard, ShardId, ShardState};
+use crate::platform::boxed::join_all;
 use crate::raft::message::{StatusReply, StatusRequest};
 use crate::raft::{Consistency, Node};
 use crate::service::error::Error;

@@ -16,8 +16,8 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
 use super::catalog::{Moves, check_rules_at_rest, conflict, state_of};
-use crate::boxed::{join_all, try_join_all};
 use crate::model::{Catalog, KeyScope, Operation, Outcome, Phase, Placement, Rule, Rules, Shard};
+use crate::platform::boxed::{join_all, try_join_all};
 use crate::raft::message::StatusRequest;
 use crate::service::error::Error;
 

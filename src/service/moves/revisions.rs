@@ -9,8 +9,8 @@
 //! A shard below the floor has no entry that only raises the revision. A rule is rejected if it needs a raise there.
 
 use super::catalog::{Moves, conflict};
-use crate::boxed::try_join_all;
 use crate::model::{Catalog, Operation, Outcome, Shard, ShardId};
+use crate::platform::boxed::try_join_all;
 use crate::service::error::Error;
 use crate::service::shards::require_floor;
 

@@ -9,13 +9,13 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep_until};
 
 use super::catalog::Moves;
-use crate::boxed::boxed;
 use crate::model::codec::encode_import;
 use crate::model::limits::{MAX_TRANSACTION_BYTES, MAX_VALUE_BYTES};
 use crate::model::{
     Attempt, Cause, Import, Imported, Key, Operation, Outcome, Shard, Slot, SlotRange, Timestamp, Version,
     shift_deadlines,
 };
+use crate::platform::boxed::boxed;
 use crate::raft::{Stored, run_long};
 use crate::service::error::Error;
 use crate::service::shards::imports;

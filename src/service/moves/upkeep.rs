@@ -5,8 +5,8 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::catalog::Moves;
-use crate::boxed::join_all;
 use crate::model::{Address, Catalog, Phase, ShardId};
+use crate::platform::boxed::join_all;
 use crate::service::error::Error;
 
 /// How often a node probes each other shard, and a leader checks its duties.

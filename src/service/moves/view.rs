@@ -5,8 +5,8 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::catalog::Moves;
-use crate::boxed::join_all;
 use crate::model::{Address, Move, NodeId, Phase, Rule, Shard, ShardId, SlotRange, StoreLimits};
+use crate::platform::boxed::join_all;
 use crate::raft::message::{StatusReply, StatusRequest};
 
 /// How long a view waits for each shard.

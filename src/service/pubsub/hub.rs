@@ -10,9 +10,9 @@ use tokio::time::{Duration, Instant, sleep, timeout_at};
 
 use super::routes::{Client, PubSubStats, Routes};
 use super::streams::Streams;
-use crate::boxed::boxed;
-use crate::commands::{REPORT_INTERVAL, Report};
+use crate::engine::commands::{REPORT_INTERVAL, Report};
 use crate::model::{Role, Scope};
+use crate::platform::boxed::boxed;
 use crate::raft::message::Subscribers;
 use crate::raft::{AccountTotals, Node, Wakeups};
 use crate::service::client_options::OutputLimits;

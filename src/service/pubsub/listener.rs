@@ -11,7 +11,7 @@ use super::mailbox::Mailbox;
 use super::monitor_line::monitor_line;
 use super::routes::Client;
 use super::streams::Interest;
-use crate::commands::Request;
+use crate::engine::commands::Request;
 use crate::model::{Principal, Scope};
 use crate::raft::Node;
 use crate::service::watchers::Registration;

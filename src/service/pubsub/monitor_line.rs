@@ -6,8 +6,8 @@
 
 use bytes::Bytes;
 
-use crate::clock::{Clock, SystemClock};
-use crate::commands::Request;
+use crate::engine::commands::Request;
+use crate::platform::clock::{Clock, SystemClock};
 
 /// A line shows this many bytes of a command. Escapes can make it four times as long.
 const MAX_SHOWN_BYTES: usize = 1 << 20;

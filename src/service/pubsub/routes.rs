@@ -9,7 +9,7 @@ use bytes::Bytes;
 use super::changes::{Changes, Mark};
 use super::mailbox::{Mailbox, Push, PushKind};
 use super::tracking::Tracked;
-use crate::commands::{Output, Protocol, may_monitor};
+use crate::engine::commands::{Output, Protocol, may_monitor};
 use crate::model::{Access, Message, Principal, Scope, glob};
 use crate::raft::{Events, Permit};
 use crate::service::client_options::OutputLimits;

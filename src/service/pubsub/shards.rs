@@ -18,8 +18,8 @@ use tokio::time::{Instant, sleep};
 
 use super::hub::{Hub, State};
 use super::streams::{Interest, Next, Stream, Streams};
-use crate::boxed::join_all;
 use crate::model::{Demand, HashSlot, Key, Message, Phase, Shard, ShardId};
+use crate::platform::boxed::join_all;
 use crate::raft::message::{FollowReply, FollowRequest, FollowedMessage, ShardCall, ShardReply, Subscribers};
 use crate::raft::{Node, Sleeper};
 use crate::service::context::Context;

@@ -10,11 +10,11 @@ use bytes::Bytes;
 use super::fan_out::joined;
 use super::retry::{Attempt, Routed};
 use super::route::Route;
-use crate::boxed::join_all;
-use crate::commands::{
+use crate::engine::commands::{
     Call, Failure, Output, Plan, Replies, Requests, Spread, Status, Token, Tokens, check_keys,
 };
 use crate::model::Shard;
+use crate::platform::boxed::join_all;
 use crate::service::error::{Applied, Error};
 use crate::service::execute::{Job, check, read_limit};
 

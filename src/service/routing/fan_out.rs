@@ -4,9 +4,9 @@
 
 use super::retry::{Attempt, Routed, failure};
 use super::route::{Route, Router};
-use crate::boxed::join_all;
-use crate::commands::{Call, Flags, Output, Replies, Requests, Spread, Terms, Token, Tokens};
+use crate::engine::commands::{Call, Flags, Output, Replies, Requests, Spread, Terms, Token, Tokens};
 use crate::model::{Database, Phase, Principal, Shard, ShardId, SlotSet};
+use crate::platform::boxed::join_all;
 use crate::raft::Consistency;
 use crate::service::context::Context;
 use crate::service::error::{Applied, Error};

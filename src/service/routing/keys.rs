@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use super::retry::{Attempt, Routed};
 use super::route::{Route, Router};
-use crate::boxed::{boxed, join_all};
 use crate::model::{AccountChange, Answer, Command, Found, Key, Outcome, Phase, Query, ShardId, Transaction};
+use crate::platform::boxed::{boxed, join_all};
 use crate::raft::message::{ShardCall, ShardReply, Work};
 use crate::raft::{Consistency, KeyScan, Read, Reply};
 use crate::service::context::Context;

@@ -6,7 +6,7 @@
 use super::fan_out::joined;
 use super::retry::{Attempt, Routed};
 use super::route::Route;
-use crate::commands::{Call, Replies, Status, Target, reply_to_repeat};
+use crate::engine::commands::{Call, Replies, Status, Target, reply_to_repeat};
 use crate::model::{HashSlot, ShardId};
 use crate::service::error::Error;
 use crate::service::execute::Job;

@@ -2,8 +2,8 @@
 
 use super::retry::{Attempt, Routed};
 use super::route::Route;
-use crate::boxed::try_join_all;
 use crate::model::{Bookmark, OrderedPage, OrderedScan, Shard, ShardPage, Timestamp};
+use crate::platform::boxed::try_join_all;
 use crate::raft::Consistency;
 use crate::raft::message::{OrderedRequest, ShardCall};
 use crate::service::error::Error;

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use tokio::time::Instant;
 
-use crate::commands::{Call, Target, Terms, Unit};
+use crate::engine::commands::{Call, Target, Terms, Unit};
 use crate::model::{HashSlot, Key, Shard, ShardId};
 use crate::raft::Node;
 use crate::service::context::Context;

@@ -19,11 +19,11 @@ use tokio::time::{Instant, sleep, timeout_at};
 use super::directory::Shards;
 use super::peers::DOWN_AFTER;
 use super::wire::{consistency_code, decode_error, encode_error, reply_of};
-use crate::boxed::{boxed, join_all};
-use crate::commands::{Batch, Replies};
+use crate::engine::commands::{Batch, Replies};
 use crate::model::code::Code;
 use crate::model::codec::decode_catalog;
 use crate::model::{Address, FOREIGN_SENDER, Shard};
+use crate::platform::boxed::{boxed, join_all};
 use crate::raft::message::{
     ExecuteRequest, ShardCall, ShardReply, ShardRequest, ShardResponse, StatusReply, StatusRequest, WriteTag,
 };

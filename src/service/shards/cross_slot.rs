@@ -7,7 +7,7 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-use crate::commands::Crossing;
+use crate::engine::commands::Crossing;
 use crate::model::limits::MAX_RULE_PREFIX_BYTES;
 
 /// A request is recent for one to two periods.

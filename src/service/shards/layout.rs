@@ -3,7 +3,7 @@
 use std::sync::atomic::Ordering;
 
 use super::directory::Shards;
-use crate::commands::{Crossing, Target};
+use crate::engine::commands::{Crossing, Target};
 use crate::model::{Command, Database, Key, Placement, Rules, ShardId, Transaction};
 use crate::service::error::Error;
 

@@ -7,8 +7,8 @@ use tokio::time::Instant;
 
 use super::directory::Shards;
 use super::wire::reply_of;
-use crate::boxed::join_all;
 use crate::model::{Operation, Outcome, Phase, RegistryChange, Shard, ShardId};
+use crate::platform::boxed::join_all;
 use crate::raft::Consistency;
 use crate::raft::message::{LibrariesRequest, RecordsReply, ShardCall, StatusRequest};
 use crate::service::context::Context;

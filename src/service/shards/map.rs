@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::commands::{Call, Spread, Target, Terms};
+use crate::engine::commands::{Call, Spread, Target, Terms};
 use crate::model::{Catalog, HashSlot, Key, Placement, Shard, ShardId};
 use crate::service::error::Error;
 

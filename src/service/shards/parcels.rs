@@ -13,9 +13,9 @@ use tokio::sync::oneshot;
 use tokio::time::Instant;
 
 use super::directory::Shards;
-use crate::boxed::boxed;
-use crate::commands::{Batch, Call, Protocol, Replies, Requests, Terms};
+use crate::engine::commands::{Batch, Call, Protocol, Replies, Requests, Terms};
 use crate::model::{Database, Principal, Shard};
+use crate::platform::boxed::boxed;
 use crate::raft::{Consistency, Liveness, gather};
 use crate::service::context::{Context, Requester};
 use crate::service::error::Error;

@@ -7,9 +7,9 @@ use tokio::time::{Instant, sleep};
 
 use super::directory::Shards;
 use super::wire::reply_of;
-use crate::boxed::boxed;
 use crate::model::codec::{encode_catalog, encode_shard_state};
 use crate::model::{Catalog, Operation, Outcome, Principal, Shard, Slot, Transaction};
+use crate::platform::boxed::boxed;
 use crate::raft::Consistency;
 use crate::raft::message::{CrossingMessage, ShardCall, StatusReply, StatusRequest, Work};
 use crate::service::context::Context;

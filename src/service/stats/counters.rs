@@ -2,7 +2,7 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use crate::commands::Counts;
+use crate::engine::commands::Counts;
 use crate::model::{Answer, Command, Query};
 
 /// Counters that every request bumps: plain atomics, no lock, no allocation.

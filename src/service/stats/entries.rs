@@ -1,11 +1,11 @@
 //! One node's part of the audit trail and the slow log of the cluster.
 
 use super::history::StatsHistory;
-use crate::boxed::spawn_blocking;
-use crate::history::{Audit, Slow, SlowDetails};
 use crate::model::Timestamp;
+use crate::platform::boxed::spawn_blocking;
 use crate::raft::StatsRequest;
 use crate::raft::message::HistoryEntry;
+use crate::storage::history::{Audit, Slow, SlowDetails};
 
 /// The entries of a page. Each node sends so many.
 pub(crate) const LOG_PAGE_ENTRIES: usize = 100;

@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use super::node::Stats;
 use super::percentiles::Percentiles;
-use crate::clock::Clock;
-use crate::commands::Call;
-use crate::history::{Audit, Durations, FIGURES, History, Kind, Sample, Slow, SlowDetails};
+use crate::engine::commands::Call;
 use crate::model::{Key, Principal, Timestamp};
+use crate::platform::clock::Clock;
 use crate::raft::Node;
 use crate::service::context::Context;
 use crate::service::error::Error;
+use crate::storage::history::{Audit, Durations, FIGURES, History, Kind, Sample, Slow, SlowDetails};
 
 /// Most points of a series.
 pub(crate) const MAX_POINTS: u64 = 2_000;

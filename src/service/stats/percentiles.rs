@@ -1,7 +1,7 @@
 //! Percentiles of durations, from counts by bucket.
 
-use crate::history::Durations;
-use crate::telemetry::metrics::DURATION_BOUNDS_US;
+use crate::platform::telemetry::metrics::DURATION_BOUNDS_US;
+use crate::storage::history::Durations;
 
 /// Microseconds in a millisecond.
 const MILLI_US: f64 = 1_000.0;

@@ -8,13 +8,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use crate::history::Durations;
 use crate::model::code::Code;
-use crate::service::error::Error;
-use crate::telemetry::metrics::{
+use crate::platform::telemetry::metrics::{
     COMMAND_DURATION, COMMAND_ERRORS, COMMANDS, CONNECTIONS, DURATION_BOUNDS_US, Distribution, Histogram,
     Sheet, TURNED_AWAY,
 };
+use crate::service::error::Error;
+use crate::storage::history::Durations;
 
 /// Microseconds in a second.
 const MICROS: u64 = 1_000_000;

@@ -6,9 +6,9 @@ use std::sync::Arc;
 use bytes::Bytes;
 use tokio::time::Instant;
 
-use crate::boxed::boxed;
-use crate::commands::Request;
+use crate::engine::commands::Request;
 use crate::model::{Access, Principal, Scope};
+use crate::platform::boxed::boxed;
 use crate::raft::{Consistency, Node};
 use crate::service::access::Authorizer;
 use crate::service::config::Config;

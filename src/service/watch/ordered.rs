@@ -3,9 +3,9 @@
 use bytes::Bytes;
 
 use super::positions::Watches;
-use crate::boxed::boxed;
 use crate::model::OrderedScan;
 use crate::model::limits::MAX_KEY_BYTES;
+use crate::platform::boxed::boxed;
 use crate::raft::{Consistency, KeyScan};
 use crate::service::analysis::check_delimiter;
 use crate::service::context::Requester;

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use tokio::time::Instant;
 
-use crate::boxed::{boxed, try_join_all};
 use crate::model::{Bookmark, Listing, Shard};
+use crate::platform::boxed::{boxed, try_join_all};
 use crate::raft::message::StatusRequest;
 use crate::raft::{Consistency, KeyScan, Node};
 use crate::service::access::Authorizer;

@@ -12,8 +12,8 @@ use tokio::time::{Instant, timeout_at};
 
 use super::events::{Event, Watch, WatchKeys};
 use super::positions::Watches;
-use crate::boxed::try_join_all;
 use crate::model::{Bookmark, Cause, Database, Kind, Position, Query, Shard, Timestamp, Version};
+use crate::platform::boxed::try_join_all;
 use crate::raft::Consistency;
 use crate::raft::message::{EventMessage, KeyMessage, ShardCall, WatchReply, WatchRequest, Work};
 use crate::service::context::Context;

@@ -1,6 +1,6 @@
 //! Settings of watches.
 
-use crate::sizing::MAX_FEED_BYTES;
+use crate::model::sizing::MAX_FEED_BYTES;
 
 /// Settings of watches.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -9,8 +9,8 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 use tokio::time::{Duration, Instant, sleep};
 
 use super::config::WatchConfig;
-use crate::boxed::boxed;
 use crate::model::{Principal, Query};
+use crate::platform::boxed::boxed;
 use crate::raft::{Consistency, Node};
 use crate::service::Error;
 

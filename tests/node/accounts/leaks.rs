@@ -4,8 +4,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use kvorum::disk::Real;
-use kvorum::wal::{self, Kind, Wal};
+use kvorum::platform::disk::Real;
+use kvorum::storage::wal::{self, Kind, Wal};
 use serde_json::json;
 
 use super::holder::{Holder, PASSWORD, first_admin, try_log_in};

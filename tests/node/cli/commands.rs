@@ -246,7 +246,7 @@ fn config_check_and_show() {
     let (shown, status) = said(&program(&["config", "show", "--config", path]).output().expect("it runs"));
     assert_eq!(status, 0);
     assert!(shown.contains(&format!("max_bytes = \"1GiB\"  # in {path}")), "{shown}");
-    for key in kvorum::config::KEYS {
+    for key in kvorum::server::config::KEYS {
         assert!(
             shown.contains(&format!("\n{} = ", key.name.split('.').nth(1).expect("a key"))),
             "{}",
@@ -369,7 +369,7 @@ fn pipes_are_read_to_their_end() {
 #[test]
 fn openapi() {
     let output = program(&["openapi"]).output().expect("it runs");
-    assert_eq!(said(&output), (kvorum::http::document(), 0));
+    assert_eq!(said(&output), (kvorum::api::http::document(), 0));
 }
 
 /// Goal: the files of a stopped node can be looked at and checked; damage is found with file and offset.

@@ -4,10 +4,11 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use kvorum::config::{Error, KEYS, Loaded, Origin, Sources, load};
-use kvorum::disk::Real;
 use kvorum::model::{Eviction, Settings};
-use kvorum::{raft, service, wal};
+use kvorum::platform::disk::Real;
+use kvorum::server::config::{Error, KEYS, Loaded, Origin, Sources, load};
+use kvorum::storage::wal;
+use kvorum::{raft, service};
 
 fn file(directory: &Path, text: &str) -> PathBuf {
     let path = directory.join("kvorum.toml");

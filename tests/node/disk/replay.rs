@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use kvorum::disk::Real;
+use kvorum::platform::disk::Real;
 use kvorum::raft::replay_log;
 
 use crate::harness::fixture::{Fixture, read_json};

@@ -8,7 +8,7 @@ use serde_json::Value;
 #[test]
 fn the_committed_document_is_current() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("openapi/openapi.json");
-    let made = kvorum::http::document();
+    let made = kvorum::api::http::document();
     if std::env::var_os("UPDATE_GOLDEN").is_some() {
         std::fs::write(&path, &made).expect("the file can be written");
     }
@@ -22,7 +22,7 @@ fn the_committed_document_is_current() {
 /// Goal: every operation has a summary, a description with a call to copy, and its table of errors with examples.
 #[test]
 fn every_operation_is_described() {
-    let document: Value = serde_json::from_str(&kvorum::http::document()).expect("JSON");
+    let document: Value = serde_json::from_str(&kvorum::api::http::document()).expect("JSON");
     let paths = document["paths"].as_object().expect("paths");
     let mut count = 0;
     for (path, operation) in
@@ -73,7 +73,7 @@ fn every_operation_is_described() {
 /// Goal: no error response stands twice in the document, and each is in use.
 #[test]
 fn each_error_is_named_once() {
-    let text = kvorum::http::document();
+    let text = kvorum::api::http::document();
     let document: Value = serde_json::from_str(&text).expect("JSON");
     let errors = document["components"]["responses"].as_object().expect("responses");
     for (name, error) in errors {
@@ -85,7 +85,7 @@ fn each_error_is_named_once() {
 /// Goal: the schema of `code` and the manual list every error code.
 #[test]
 fn the_table_of_errors_is_complete() {
-    let document: Value = serde_json::from_str(&kvorum::http::document()).expect("JSON");
+    let document: Value = serde_json::from_str(&kvorum::api::http::document()).expect("JSON");
     let field = &document["components"]["schemas"]["Problem"]["properties"]["code"];
     let table = field["description"].as_str().expect("a description");
     let manual = crate::harness::page("docs/api/http.md");
@@ -100,7 +100,7 @@ fn the_table_of_errors_is_complete() {
 /// Goal: people find keys first, generated clients the media type that is sent, and nothing is filled in that was not asked for.
 #[test]
 fn what_is_needed_stands_first() {
-    let text = kvorum::http::document();
+    let text = kvorum::api::http::document();
     let place = |what: &str| text.find(what).unwrap_or_else(|| panic!("{what} is missing"));
     let paths = ["/v1/kv/{key}", "/v1/kv", "/v1/batch", "/v1/cluster", "/v1/stats", "/healthz"];
     let places: Vec<_> = paths.iter().map(|path| place(&format!("    \"{path}\": {{"))).collect();
@@ -128,7 +128,7 @@ fn what_is_needed_stands_first() {
 /// Goal: a client that validates its requests can send each kind of check.
 #[test]
 fn each_field_of_a_check_is_an_alternative() {
-    let document: Value = serde_json::from_str(&kvorum::http::document()).expect("JSON");
+    let document: Value = serde_json::from_str(&kvorum::api::http::document()).expect("JSON");
     let check = &document["components"]["schemas"]["Step_CheckStep"];
     let groups = check["allOf"].as_array().expect("the groups of alternatives");
     let alternatives = groups.iter().flat_map(|group| group["oneOf"].as_array().expect("alternatives"));
@@ -141,7 +141,7 @@ fn each_field_of_a_check_is_an_alternative() {
 /// Goal: examples have the fields that their schemas have, no more and none of the required ones less.
 #[test]
 fn examples_fit_their_schemas() {
-    let document: Value = serde_json::from_str(&kvorum::http::document()).expect("JSON");
+    let document: Value = serde_json::from_str(&kvorum::api::http::document()).expect("JSON");
     let schemas = &document["components"]["schemas"];
     let mut count = 0;
     for (name, schema) in schemas.as_object().expect("schemas") {

@@ -77,7 +77,8 @@ fn a_hang_up_reads_the_configuration_again() {
 fn a_node_alone_warns_of_nothing() {
     let directory = tempfile::tempdir().expect("a directory");
     // If a control group limits the memory of the tests, a node rightly asks for this setting.
-    let limit = kvorum::config::memory_limit_bytes(&kvorum::disk::Real).map(|_| ("store.max_bytes", "64MiB"));
+    let limit = kvorum::server::config::memory_limit_bytes(&kvorum::platform::disk::Real)
+        .map(|_| ("store.max_bytes", "64MiB"));
     let node = Node::start_with(&directory.path().join("data"), limit.as_slice());
     assert_eq!(node.put("/v1/kv/k", b"v").status, 201);
     let ended = node.terminate();

@@ -3,7 +3,7 @@
 use std::io::{Read, Write};
 use std::net::TcpStream;
 
-use kvorum::telemetry::metrics::METRICS;
+use kvorum::platform::telemetry::metrics::METRICS;
 
 use super::scrape::Scrape;
 use crate::harness::cluster::{Cluster, id, leader_of, settled};

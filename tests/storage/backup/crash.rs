@@ -1,6 +1,6 @@
 //! Restores during which the power or the disk fails.
 
-use kvorum::disk::{Disk, Fault, Faulty, Operation};
+use kvorum::platform::disk::{Disk, Fault, Faulty, Operation};
 use kvorum::raft::{Lifetimes, Node, OpenError};
 
 use super::restored::backup;

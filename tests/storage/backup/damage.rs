@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use kvorum::disk::{Disk, Faulty};
+use kvorum::platform::disk::{Disk, Faulty};
 use kvorum::raft::{Lifetimes, OpenError};
 
 use super::restored::backup;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use kvorum::disk::Faulty;
+use kvorum::platform::disk::Faulty;
 use kvorum::raft::Lifetimes;
 
 use super::support::*;

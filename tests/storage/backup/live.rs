@@ -3,11 +3,11 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use kvorum::disk::{Disk, Fault, Faulty, Operation};
+use kvorum::engine::store::{Effects, Store};
 use kvorum::model::codec;
+use kvorum::platform::disk::{Disk, Fault, Faulty, Operation};
 use kvorum::raft::AdminError;
-use kvorum::store::{Effects, Store};
-use kvorum::wal::{Identity, Wal};
+use kvorum::storage::wal::{Identity, Wal};
 
 use super::support::*;
 use crate::snapshot::support::noise;

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use kvorum::disk::{Disk, Faulty};
+use kvorum::platform::disk::{Disk, Faulty};
 use kvorum::raft::{Node, OpenError, Restored, recover};
 
 use super::support::*;

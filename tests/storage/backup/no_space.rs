@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use kvorum::disk::{Ballast, Disk, Fault, Faulty, Operation};
+use kvorum::platform::disk::{Ballast, Disk, Fault, Faulty, Operation};
 use kvorum::raft::{Lifetimes, Node, OpenError};
 
 use super::lost_quorum::{assert_recovers, old_files, recover_on, stopped};

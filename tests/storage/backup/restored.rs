@@ -4,8 +4,8 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use kvorum::disk::{Disk, Faulty};
 use kvorum::model::{Command, Condition, Outcome, Timestamp, Version};
+use kvorum::platform::disk::{Disk, Faulty};
 use kvorum::raft::{Lifetimes, Node, OpenError};
 
 use super::support::*;

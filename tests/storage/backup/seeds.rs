@@ -6,8 +6,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use kvorum::clock::SystemClock;
-use kvorum::disk::{Disk, Faulty};
+use kvorum::platform::clock::SystemClock;
+use kvorum::platform::disk::{Disk, Faulty};
 use kvorum::raft::{Config, Lifetimes, Node, OpenError, Options, PeerConfig};
 use tokio::time::timeout;
 

@@ -5,17 +5,17 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use kvorum::clock::{Clock, ManualClock};
-use kvorum::disk::{Disk, Faulty};
 use kvorum::model::{
     Answer, Command, Condition, Expiry, Key, Outcome, Principal, Query, Timestamp, Transaction, Ttl, Version,
 };
+use kvorum::platform::clock::{Clock, ManualClock};
+use kvorum::platform::disk::{Disk, Faulty};
 use kvorum::raft::snapshot::{Folder, Loaded};
 use kvorum::raft::{
     Backup, Config, Consistency, Lifetimes, Motive, Node, OpenError, Options, Read, ReadError, Restore,
     Restored, restore,
 };
-use kvorum::wal;
+use kvorum::storage::wal;
 use tokio::time::{Instant, sleep};
 
 pub(crate) use crate::snapshot::support::{Entry, contents};

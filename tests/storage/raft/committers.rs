@@ -3,11 +3,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use kvorum::clock::ManualClock;
-use kvorum::disk::{Fault, Faulty, Operation};
 use kvorum::model::{Command, Condition, Expiry, Key, Timestamp, Transaction, Ttl};
+use kvorum::platform::clock::ManualClock;
+use kvorum::platform::disk::{Fault, Faulty, Operation};
 use kvorum::raft::{Failure, Node, Options, WriteError};
-use kvorum::wal::{self, Durability};
+use kvorum::storage::wal::{self, Durability};
 use tokio::time::{Instant, timeout};
 
 const PATIENCE: Duration = Duration::from_secs(60);

@@ -11,11 +11,11 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use kvorum::clock::SystemClock;
-use kvorum::disk::{Fault, Faulty, Operation};
 use kvorum::model::{Answer, Command, Condition, Expiry, Key, Principal, Query, Transaction};
+use kvorum::platform::clock::SystemClock;
+use kvorum::platform::disk::{Fault, Faulty, Operation};
 use kvorum::raft::{AdminError, Config, Consistency, Node, OpenError, Options, SnapshotConfig};
-use kvorum::wal;
+use kvorum::storage::wal;
 use tokio::time::Instant;
 
 use super::committers::Committer;
@@ -198,7 +198,7 @@ fn an_older_snapshot_stands_in_for_a_damaged_one() {
         let node = Node::open(options).await.expect("a new node");
         let whole = |name: &String| name.ends_with(".snap");
         let taken = || {
-            let names = kvorum::disk::Disk::read_dir(&disk, snapshots).unwrap_or_default();
+            let names = kvorum::platform::disk::Disk::read_dir(&disk, snapshots).unwrap_or_default();
             names.iter().filter(|name| whole(name)).count()
         };
         let deadline = soon();
@@ -216,7 +216,7 @@ fn an_older_snapshot_stands_in_for_a_damaged_one() {
         }
         node.close().await.expect("a clean stop");
         let left = disk.after_kill();
-        let mut names = kvorum::disk::Disk::read_dir(&left, snapshots).expect("names");
+        let mut names = kvorum::platform::disk::Disk::read_dir(&left, snapshots).expect("names");
         names.retain(whole);
         let newest = snapshots.join(names.pop().expect("two"));
         let mut bytes = left.content(&newest).expect("the newest snapshot");
@@ -312,7 +312,7 @@ fn a_directory_that_is_not_whole_is_refused() {
     let error = runtime().block_on(Node::open(options(&mixed))).err().expect("a refusal");
     assert!(matches!(error, OpenError::Foreign { .. }), "{error}");
     let headless = disk.after_kill();
-    kvorum::disk::Disk::remove(&headless, Path::new("/data/node.json")).expect("removed");
+    kvorum::platform::disk::Disk::remove(&headless, Path::new("/data/node.json")).expect("removed");
     let error = runtime().block_on(Node::open(options(&headless))).err().expect("a refusal");
     assert!(matches!(error, OpenError::Foreign { .. }), "{error}");
 }
@@ -323,7 +323,7 @@ fn refusal(disk: &Faulty) -> OpenError {
 }
 
 fn names(disk: &Faulty, directory: &str) -> Vec<String> {
-    kvorum::disk::Disk::read_dir(disk, Path::new(directory)).expect("a directory")
+    kvorum::platform::disk::Disk::read_dir(disk, Path::new(directory)).expect("a directory")
 }
 
 /// A log without its segments is not begun anew under the old identity: acknowledged writes would be lost
@@ -334,7 +334,7 @@ fn a_log_without_segments_is_refused() {
     runtime().block_on(run(&disk, None, 0));
     let left = disk.after_kill();
     for name in names(&left, "/data/wal") {
-        kvorum::disk::Disk::remove(&left, &Path::new("/data/wal").join(name)).expect("removed");
+        kvorum::platform::disk::Disk::remove(&left, &Path::new("/data/wal").join(name)).expect("removed");
     }
     left.put(Path::new("/data/wal/lost+found"), b"");
     let error = refusal(&left);
@@ -389,9 +389,9 @@ fn a_compaction_on_a_full_disk_makes_room() {
             Transaction::single(command)
         };
         // The node reserves the space for the snapshot in the background, and the small disk has no room for that.
-        let reserve = kvorum::disk::Ballast::new(Arc::new(disk.clone()), Path::new("/data"));
+        let reserve = kvorum::platform::disk::Ballast::new(Arc::new(disk.clone()), Path::new("/data"));
         eventually("the node reserves space", || reserve.bytes().expect("its size") > 0).await;
-        let space = kvorum::disk::Disk::space(&disk, Path::new("/data")).expect("its space");
+        let space = kvorum::platform::disk::Disk::space(&disk, Path::new("/data")).expect("its space");
         disk.set_capacity(Some(space.size_bytes - space.free_bytes + (96 << 10)));
         // The node itself cannot make room as long as it cannot take a snapshot. It must keep its reserve meanwhile, or
         // the log would take that space.

@@ -4,7 +4,7 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
-use kvorum::disk::{Disk, Faulty, File, Lock, LockError, Space};
+use kvorum::platform::disk::{Disk, Faulty, File, Lock, LockError, Space};
 use parking_lot::{Condvar, Mutex};
 
 /// Holds syncs back while it is closed.

@@ -3,11 +3,11 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use kvorum::clock::SystemClock;
-use kvorum::disk::Faulty;
 use kvorum::model::Level;
+use kvorum::platform::clock::SystemClock;
+use kvorum::platform::disk::Faulty;
 use kvorum::raft::{Config, Node, Options};
-use kvorum::wal;
+use kvorum::storage::wal;
 
 use super::committers::Committer;
 use crate::backup::support::{eventually, runtime};

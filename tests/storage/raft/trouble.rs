@@ -7,14 +7,14 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use kvorum::clock::{Clock, ManualClock};
-use kvorum::disk::{Disk, Fault, Faulty, Operation};
 use kvorum::model::{
     Answer, Command, Condition, Expiry, Key, Principal, Query, SettingsChange, Timestamp, Transaction, Ttl,
 };
+use kvorum::platform::clock::{Clock, ManualClock};
+use kvorum::platform::disk::{Disk, Fault, Faulty, Operation};
 use kvorum::raft::{Consistency, Node, Options, SnapshotConfig, WriteError};
-use kvorum::wal;
-use kvorum::wal::Durability;
+use kvorum::storage::wal;
+use kvorum::storage::wal::Durability;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 

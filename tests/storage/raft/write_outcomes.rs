@@ -7,11 +7,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use kvorum::clock::SystemClock;
-use kvorum::disk::Faulty;
 use kvorum::model::{Answer, Command, Condition, Expiry, Key, Principal, Query, Transaction};
+use kvorum::platform::clock::SystemClock;
+use kvorum::platform::disk::Faulty;
 use kvorum::raft::{Consistency, Node, Options, WriteError};
-use kvorum::wal::{self, Durability};
+use kvorum::storage::wal::{self, Durability};
 use tokio::time::Instant;
 
 use super::committers::Committer;

@@ -1,12 +1,12 @@
 //! Accounts in snapshots.
 
-use kvorum::disk::Faulty;
+use kvorum::engine::store::{Effects, Store};
 use kvorum::model::{
     AccountChange, Command, CredentialKind, Level, NewCredential, PasswordHash, Permissions, Principal,
     SecretHash, Timestamp, Transaction, UserId, UserName,
 };
+use kvorum::platform::disk::Faulty;
 use kvorum::raft::snapshot::{Change, Deadlines, Progress, Rewrite, build, verify};
-use kvorum::store::{Effects, Store};
 use parking_lot::RwLock;
 
 use super::support::*;

@@ -1,8 +1,8 @@
 //! Snapshots and a disk that fails: power cuts at every operation, errors at every operation, no room.
 
-use kvorum::disk::{Disk, Fault, Faulty, Operation};
+use kvorum::engine::store::{Globals, Store};
+use kvorum::platform::disk::{Disk, Fault, Faulty, Operation};
 use kvorum::raft::snapshot::{Error, Folder, verify};
-use kvorum::store::{Globals, Store};
 use parking_lot::RwLock;
 
 use super::support::*;

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use kvorum::disk::Faulty;
+use kvorum::platform::disk::Faulty;
 use kvorum::raft::snapshot::{Error, Folder, Progress, build, verify};
 use parking_lot::RwLock;
 

@@ -2,11 +2,11 @@
 
 use std::path::{Path, PathBuf};
 
-use kvorum::disk::{Disk, Faulty};
+use kvorum::engine::store::Store;
 use kvorum::model::limits::{MAX_KEY_BYTES, MAX_VALUE_BYTES};
 use kvorum::model::{Command, Condition, Eviction, Expiry, Settings, SettingsChange, Slot, Timestamp};
+use kvorum::platform::disk::{Disk, Faulty};
 use kvorum::raft::snapshot::{Progress, build, verify};
-use kvorum::store::Store;
 use parking_lot::RwLock;
 use proptest::prelude::*;
 
@@ -57,10 +57,10 @@ fn the_format_is_that_of_the_golden_file() {
     apply(&mut store.write(), 1_700_000_000_900, set("new", "written after the cut"));
     let built = build(&store, globals, meta(42), &folder, &Progress::default()).unwrap();
     let bytes = disk.content(&built.path).unwrap();
-    let real = kvorum::disk::Real;
+    let real = kvorum::platform::disk::Real;
     if std::env::var_os("UPDATE_GOLDEN").is_some() {
         let (dir, name) = (golden.parent().unwrap(), "snapshot.txt");
-        kvorum::disk::replace(&real, dir, name, dump(&bytes).as_bytes()).unwrap();
+        kvorum::platform::disk::replace(&real, dir, name, dump(&bytes).as_bytes()).unwrap();
     }
     let file = real.open_read(&golden).unwrap();
     let mut text = vec![0; usize::try_from(file.len().unwrap()).unwrap()];

@@ -5,10 +5,10 @@ use std::path::Path;
 use std::sync::{Arc, Weak};
 use std::thread;
 
-use kvorum::disk::{Disk, Faulty, File, Lock, LockError, Space};
+use kvorum::engine::store::Store;
 use kvorum::model::{Command, Slot};
+use kvorum::platform::disk::{Disk, Faulty, File, Lock, LockError, Space};
 use kvorum::raft::snapshot::{Error, Folder, Progress, build, verify};
-use kvorum::store::Store;
 use parking_lot::{Mutex, RwLock};
 
 use super::support::*;

@@ -4,13 +4,13 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use kvorum::disk::{Disk, Faulty};
+use kvorum::engine::store::{Effects, Globals, Store};
 use kvorum::model::{
     Command, Condition, Expiry, Key, Recency, Settings, Slot, Timestamp, Touch, Transaction, Ttl, Version,
 };
+use kvorum::platform::disk::{Disk, Faulty};
 use kvorum::raft::snapshot::{Built, Error, Folder, Meta, Progress, build};
-use kvorum::store::{Effects, Globals, Store};
-use kvorum::wal::LogId;
+use kvorum::storage::wal::LogId;
 use parking_lot::RwLock;
 
 /// The cluster of all snapshots here.

@@ -1,7 +1,7 @@
 //! Bounded apply: work is counted in removals, never in time.
 
+use kvorum::engine::store::{Effects, Store};
 use kvorum::model::{Command, Eviction, Expiry, Mode, Outcome, Settings, Slot, Timestamp, Touch, Version};
-use kvorum::store::{Effects, Store};
 
 use crate::store::fixture::{Fixture, set, set_with, transaction, ttl};
 

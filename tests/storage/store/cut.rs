@@ -1,7 +1,7 @@
 //! A cut and a loader reproduce the store as it was at the cut, even though writes went on.
 
+use kvorum::engine::store::{Effects, Globals, Loader, RecordRef, Side, Store, Walk};
 use kvorum::model::Timestamp;
-use kvorum::store::{Effects, Globals, Loader, RecordRef, Side, Store, Walk};
 use proptest::prelude::*;
 
 use crate::store::generate::{Contents, Entry, apply, contents, log, own};

@@ -1,7 +1,7 @@
 //! Defragmentation changes nothing that is replicated.
 
+use kvorum::engine::store::Walk;
 use kvorum::model::Expiry;
-use kvorum::store::Walk;
 
 use super::fixture::{Fixture, delete, set, set_with, ttl};
 use super::generate::{contents, own};

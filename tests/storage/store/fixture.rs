@@ -1,11 +1,11 @@
 //! A store with shorthands for the operations that tests use often.
 
 use bytes::Bytes;
+use kvorum::engine::store::{Effects, RecordRef, Store};
 use kvorum::model::{
     Answer, Command, Condition, Eviction, Expiry, Key, Mode, Outcome, Principal, Query, Reason, Settings,
     Slot, Timestamp, Touch, Transaction, Ttl, Version,
 };
-use kvorum::store::{Effects, RecordRef, Store};
 
 pub(crate) struct Fixture {
     pub(crate) store: Store,

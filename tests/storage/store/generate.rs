@@ -1,11 +1,11 @@
 //! Random logs: few keys, small limits, short times, so that everything collides with everything.
 
 use bytes::Bytes;
+use kvorum::engine::store::{Effects, RecordRef, Store};
 use kvorum::model::{
     Check, Command, Condition, Eviction, Expiry, Key, Level, Mode, Principal, Query, Settings,
     SettingsChange, Slot, Timestamp, Touch, Transaction, Ttl, Version,
 };
-use kvorum::store::{Effects, RecordRef, Store};
 use proptest::prelude::*;
 
 /// Stands for the version that the key has when the entry is applied.

@@ -1,7 +1,7 @@
 //! The store behaves exactly like the naive model.
 
+use kvorum::engine::store::{Effects, Store};
 use kvorum::model::{Answer, Timestamp};
-use kvorum::store::{Effects, Store};
 use proptest::prelude::*;
 
 use crate::store::generate::{apply, contents, log};

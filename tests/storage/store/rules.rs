@@ -1,11 +1,11 @@
 //! Rules about single keys, time, versions, slots and reads.
 
 use bytes::Bytes;
+use kvorum::engine::store::Effects;
 use kvorum::model::{
     Answer, Check, Command, Condition, Eviction, Expiry, Level, Mode, Outcome, Query, Reason, Settings,
     Timestamp, Transaction, Version,
 };
-use kvorum::store::Effects;
 
 use crate::store::fixture::{Fixture, add, delete, expire, key, set, set_if, set_with, transaction, ttl};
 
@@ -303,7 +303,7 @@ fn a_read_decides_presence_at_the_time_given() {
 #[test]
 fn a_store_can_be_shared_and_sent() {
     fn assert_shared<T: Send + Sync>() {}
-    assert_shared::<kvorum::store::Store>();
-    assert_shared::<kvorum::store::Garbage>();
-    assert_shared::<kvorum::store::Side>();
+    assert_shared::<kvorum::engine::store::Store>();
+    assert_shared::<kvorum::engine::store::Garbage>();
+    assert_shared::<kvorum::engine::store::Side>();
 }

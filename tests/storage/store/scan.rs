@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
+use kvorum::engine::store::{Effects, Store};
 use kvorum::model::{Answer, Query};
-use kvorum::store::{Effects, Store};
 use proptest::prelude::*;
 
 use crate::store::generate::{apply, contents, log};

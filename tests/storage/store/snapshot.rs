@@ -1,7 +1,7 @@
 //! Rules about cuts and loaders.
 
+use kvorum::engine::store::{CutActive, Globals, Invalid, Loader, RecordRef, Store, Walk};
 use kvorum::model::{Command, Eviction, Mode, Recency, Settings, Slot, Timestamp, Version};
-use kvorum::store::{CutActive, Globals, Invalid, Loader, RecordRef, Store, Walk};
 
 use crate::store::fixture::{Fixture, delete, set, set_with, ttl};
 

@@ -4,8 +4,8 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use kvorum::disk::{Disk, Faulty, Operation};
-use kvorum::wal::{Error, Wal, verify};
+use kvorum::platform::disk::{Disk, Faulty, Operation};
+use kvorum::storage::wal::{Error, Wal, verify};
 
 use crate::wal::support::{History, IDENTITY, Luck, Model, dir, entry, open, segment_path, tiny, wait};
 
@@ -110,7 +110,7 @@ fn a_log_that_cannot_leave_its_mark_is_closed_all_the_same() {
     let disk = Faulty::new();
     let wal = open(&disk, tiny()).unwrap();
     wait(|done| wal.append(0, vec![entry(0, b"kept")], done)).unwrap();
-    disk.inject(kvorum::disk::Fault {
+    disk.inject(kvorum::platform::disk::Fault {
         operation: Operation::Create,
         name: "closed".into(),
         skip: 0,

@@ -2,8 +2,8 @@
 //! acknowledged ones. Method: run a random workload on the faulty disk, cut its power at operation 0, 1, 2,
 //! ..., draw the surviving data, open the log, and compare it with a naive log.
 
-use kvorum::disk::Faulty;
-use kvorum::wal::{Config, Durability};
+use kvorum::platform::disk::Faulty;
+use kvorum::storage::wal::{Config, Durability};
 
 use crate::wal::support::{History, Luck, Model, open, tiny};
 

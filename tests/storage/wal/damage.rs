@@ -4,8 +4,8 @@
 
 use std::collections::BTreeMap;
 
-use kvorum::disk::Faulty;
-use kvorum::wal::{Error, Identity, Kind, LogId, Vote, Wal, inspect, is_blank, verify};
+use kvorum::platform::disk::Faulty;
+use kvorum::storage::wal::{Error, Identity, Kind, LogId, Vote, Wal, inspect, is_blank, verify};
 
 use crate::wal::support::{IDENTITY, Model, dir, entry, id, open, segment_path, tiny, wait, wait_for_spare};
 

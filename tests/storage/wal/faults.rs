@@ -5,8 +5,8 @@ use std::sync::mpsc;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use kvorum::disk::{Disk, Fault, Faulty, Operation};
-use kvorum::wal::{
+use kvorum::platform::disk::{Disk, Fault, Faulty, Operation};
+use kvorum::storage::wal::{
     Admission, Config, Durability, Error, Kind, Lack, Line, Room, Urgency, Vote, append_bytes, inspect,
 };
 
@@ -373,7 +373,7 @@ fn what_breaks_the_laws_of_the_log_is_refused_and_changes_nothing() {
     assert!(invalid(wait(|done| wal.append(0, vec![entry(6, b"again")], done))));
     assert!(invalid(wait(|done| wal.truncate_after(0, Some(id(1, 3)), done))));
     assert!(invalid(wait(|done| wal.truncate_after(0, None, done))));
-    let huge = kvorum::wal::Entry { id: id(1, 7), payload: vec![0; (32 << 20) + 1].into() };
+    let huge = kvorum::storage::wal::Entry { id: id(1, 7), payload: vec![0; (32 << 20) + 1].into() };
     assert!(invalid(wait(|done| wal.append(0, vec![huge], done))));
     assert_eq!(Model::of(&wal), before);
     wal.close().unwrap();

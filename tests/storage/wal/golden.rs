@@ -1,8 +1,8 @@
 //! Goal: this build reads the log of an earlier one. `tests/golden/wal_segments.txt` has the bytes, and a
 //! unit test beside the encoder keeps them equal to today's (`UPDATE_GOLDEN=1` writes the file).
 
-use kvorum::disk::Faulty;
-use kvorum::wal::{LogId, Vote, inspect, verify};
+use kvorum::platform::disk::Faulty;
+use kvorum::storage::wal::{LogId, Vote, inspect, verify};
 
 use crate::wal::support::{dir, open, segment_path, tiny, wait};
 

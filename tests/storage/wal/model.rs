@@ -2,8 +2,8 @@
 //! and rolls, any cache, and across restarts.
 
 use bytes::Bytes;
-use kvorum::disk::{Faulty, Real};
-use kvorum::wal::{Config, Entry, Wal};
+use kvorum::platform::disk::{Faulty, Real};
+use kvorum::storage::wal::{Config, Entry, Wal};
 use proptest::prelude::*;
 
 use crate::wal::support::{GROUPS, History, IDENTITY, Luck, Model, open, tiny};

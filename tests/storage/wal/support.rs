@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, mpsc};
 
 use bytes::Bytes;
-use kvorum::disk::{Faulty, Operation};
-use kvorum::wal::{Config, Entry, Error, GroupState, Identity, LogId, Vote, Wal};
+use kvorum::platform::disk::{Faulty, Operation};
+use kvorum::storage::wal::{Config, Entry, Error, GroupState, Identity, LogId, Vote, Wal};
 
 pub(crate) const GROUPS: [u16; 3] = [0, 1, 700];
 pub(crate) const IDENTITY: Identity = Identity { cluster: 0xC1, node: 2, incarnation: 0x1D };

@@ -10,8 +10,8 @@
 use std::collections::{BTreeMap, BinaryHeap, VecDeque};
 use std::sync::Arc;
 
+use crate::engine::store::{Events, Header};
 use crate::model::{Cause, Class, Database, EvictionRules, KeyScope, RuleTarget};
-use crate::store::{Events, Header};
 
 /// Memory of an entry beside its events: its place in the ring or a lane, and the headers of its allocations.
 const ENTRY_OVERHEAD_BYTES: usize = 128;

@@ -6,8 +6,8 @@ use bytes::Bytes;
 use tokio::sync::oneshot::{self, Receiver};
 
 use super::ring::{Compacted, Feed};
+use crate::engine::store::Events;
 use crate::model::{Database, EvictionRules, History, Position};
-use crate::store::Events;
 
 /// Reads the feed in order. It may skip the events of other databases, and of keys without its prefix.
 pub(crate) struct FeedReader {

@@ -9,9 +9,9 @@ use tokio::time::{Duration, Instant};
 use super::lanes::{Lanes, SavedLane, cost};
 use super::parked::Parked;
 use super::stamps::Stamps;
+use crate::engine::store::Events;
+use crate::model::sizing::MAX_FEED_BYTES;
 use crate::model::{Cause, Database, EvictionRules, History, Position, Stamp, Timestamp};
-use crate::sizing::MAX_FEED_BYTES;
-use crate::store::Events;
 
 /// The ring grows by a long message for this time. Its readers would otherwise lose it, and all events before it.
 ///

@@ -10,11 +10,11 @@ use tokio::sync::oneshot;
 use super::parked::Parked;
 use super::ring::LONG_MESSAGE_TIME;
 use super::*;
+use crate::engine::store::{Effects, Prebuilt, Store};
 use crate::model::{
     Command, Condition, Database, Expiry, History, Key, Message, Mutation, Position, Round, Signal, Stamp,
     Timestamp, Transaction,
 };
-use crate::store::{Effects, Prebuilt, Store};
 
 /// A feed of 4 KiB.
 fn feed() -> Arc<Feed> {

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, HashMap};
 use std::num::NonZeroU32;
 use std::sync::Arc;
 
+use crate::engine::store::Accounts;
 use crate::model::Principal;
-use crate::store::Accounts;
 
 /// Beyond this, the oldest name is forgotten.
 pub(super) const MAX_NAMES: usize = 4_096;

@@ -9,9 +9,9 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::authors::Authors;
 use super::table::{CAPACITY, Record, Table};
+use crate::engine::store::{Circumstances, Effects, Garbage, Store};
 use crate::model::{Class, Database, HashSlot, Key, Reason, ShardState, Timestamp};
-use crate::store::{Circumstances, Effects, Garbage, Store};
-use crate::system::random_id;
+use crate::platform::system::random_id;
 
 /// Most FLUSHALLs that may be partly noted at the same time.
 const MAX_PARTIAL_FLUSHES: usize = 16;

@@ -6,10 +6,10 @@ use super::authors::{Authors, MAX_NAMES};
 use super::ledger::REMOTE_KEYS;
 use super::table::CAPACITY;
 use super::*;
+use crate::engine::store::{Effects, Store};
 use crate::model::{
     Class, Command, Condition, CredentialId, Database, Expiry, Key, Principal, Reason, Timestamp, Transaction,
 };
-use crate::store::{Effects, Store};
 
 fn table(max_bytes: u64) -> Removals {
     Removals::new(0, max_bytes, None)

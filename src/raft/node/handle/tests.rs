@@ -11,12 +11,12 @@ use bytes::Bytes;
 use futures_util::FutureExt;
 
 use super::*;
-use crate::clock::SystemClock;
-use crate::disk::Faulty;
 use crate::model::{Command, Condition, Expiry, Key};
+use crate::platform::clock::SystemClock;
+use crate::platform::disk::Faulty;
 use crate::raft::proposal::{Proposal, WriteOptions};
 use crate::raft::{OpenError, Options, PeerConfig};
-use crate::wal;
+use crate::storage::wal;
 
 const WAIT_LIMIT: Duration = Duration::from_secs(60);
 
@@ -202,7 +202,7 @@ async fn a_busy_front_end_delays_no_write_of_another_member() {
 
 #[tokio::test]
 async fn a_busy_front_end_delays_no_round_of_another_member() {
-    let batch = Arc::new(crate::commands::Batch::new(&[], Default::default()));
+    let batch = Arc::new(crate::engine::commands::Batch::new(&[], Default::default()));
     passes_a_busy_front_end(async |node, deadline| {
         let options = WriteOptions::until(deadline);
         let evaluated = node.group.leader.batcher.evaluate(Arc::clone(&batch), &options, None).await?;

@@ -5,11 +5,11 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
+use crate::engine::store::{Events, Sight};
 use crate::model::{Cause, Database, Denial, EvictionRules, Position, Principal, Timestamp};
 use crate::raft::apply::FeedReader;
 use crate::raft::node::handle::Node;
 use crate::raft::node::indexes::Ownership;
-use crate::store::{Events, Sight};
 
 /// Why an attempt has no page.
 pub(super) enum Stop {

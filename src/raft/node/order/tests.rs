@@ -6,12 +6,12 @@ use std::time::Duration;
 use bytes::Bytes;
 use tokio::time::Instant;
 
-use crate::clock::SystemClock;
-use crate::disk::Faulty;
 use crate::model::{
     Command, Condition, Database, EvictionRules, Expiry, Key, OrderedScan, Principal, RegistryChange,
     Transaction,
 };
+use crate::platform::clock::SystemClock;
+use crate::platform::disk::Faulty;
 use crate::raft::Options;
 use crate::raft::node::handle::{Consistency, Node};
 

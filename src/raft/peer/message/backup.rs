@@ -6,9 +6,9 @@ use bytes::Bytes;
 use prost::Message;
 
 use super::envelope::Id;
+use crate::engine::store::StateHash;
 use crate::model::Timestamp;
 use crate::raft::status::Taken;
-use crate::store::StateHash;
 
 /// Describes a snapshot that the responder holds open. No other member has it.
 #[derive(Clone, PartialEq, Message)]

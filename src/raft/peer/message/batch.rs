@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
-use crate::commands::{
+use crate::engine::commands::{
     Absence, Batch, Counts, Crossing, Parking, Protocol, Replies, Requests, ScriptCall, Status, Terms,
     Transactions, Turn,
 };

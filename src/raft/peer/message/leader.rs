@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 
-use crate::commands::Report;
+use crate::engine::commands::Report;
 use crate::model::Scope;
 
 /// A [`Report`] of the sender's subscribers.

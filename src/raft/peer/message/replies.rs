@@ -6,7 +6,7 @@ use prost::Message;
 use super::batch::RepliesMessage;
 use super::forward::{Forwarded, MAX_FRAME_BYTES, frames};
 use super::work::ExecuteReply;
-use crate::commands::Replies;
+use crate::engine::commands::Replies;
 use crate::raft::WriteError;
 
 /// Splits the result of a batch into frames. The last one describes the replies.
@@ -57,7 +57,7 @@ impl ReplyParts {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::commands::ScriptCall;
+    use crate::engine::commands::ScriptCall;
 
     /// Goal: a follower counts the commands of a script also when its log has the reply first.
     #[test]

@@ -8,7 +8,7 @@ use prost::Message;
 use super::batch::RepliesMessage;
 use super::forward::{AnswerMessage, OutcomeMessage};
 use super::*;
-use crate::commands::{Counts, Replies, Status};
+use crate::engine::commands::{Counts, Replies, Status};
 use crate::model::code::Code;
 use crate::model::{
     Accounted, Answer, Cause, Denial, Found, Key, Kind, Outcome, Page, Policy, Query, Scope, Slot, Timestamp,

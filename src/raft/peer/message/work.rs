@@ -6,14 +6,14 @@ use prost::Message;
 
 use super::batch::{AbsenceMessage, BatchMessage, RepliesMessage};
 use super::forward::{Forwarded, ItemMessage, Parts, ReadAt, frames};
-use crate::commands::{Batch, Replies};
+use crate::engine::commands::{Batch, Replies};
+use crate::engine::store::KeyScan;
 use crate::model::limits::MAX_SCAN_ITEMS;
 use crate::model::{
     Database, Key, Kind, Level, Listing, LogEntry, Mode, OrderedPage, OrderedScan, Principal, Query,
     ShardPage, Timestamp, Transaction, codec,
 };
 use crate::raft::proposal::Reply;
-use crate::store::KeyScan;
 
 /// A transaction with its reads. A read by itself is a transaction without commands.
 #[derive(Clone, PartialEq, Message)]

@@ -7,9 +7,9 @@
 use std::sync::Arc;
 
 use super::line::{ListedUser, Passwords};
-use crate::auth::Password;
-use crate::boxed::spawn_blocking;
 use crate::model::{AccountChange, PasswordHash, Permissions, Principal, User, UserName};
+use crate::platform::auth::Password;
+use crate::platform::boxed::spawn_blocking;
 use crate::service::access::{ConfiguredUsers, DeclaredUser, DeclaredUsers};
 use crate::service::accounts::declared::SPARE_ADMIN;
 use crate::service::accounts::login::{Accounts, user_name};

@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use super::claim::Claim;
 use super::prefix::Prefix;
-use crate::bucket::Folder;
 use crate::service::backup::status::{BackupSchedule, Standing};
+use crate::storage::bucket::Folder;
 
 impl BackupSchedule {
     /// `original` is the id of the cluster, if it is known to continue the line of no other. Blocks.

@@ -11,9 +11,9 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::prefix::Prefix;
-use crate::bucket::{Folder, Owner};
 use crate::model::BackupLine;
 use crate::service::backup::status::Standing;
+use crate::storage::bucket::{Folder, Owner};
 
 /// The knowledge of one node, from one look at the prefix to the next.
 #[derive(Clone, Default)]

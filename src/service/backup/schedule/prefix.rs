@@ -6,10 +6,10 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-use crate::boxed::spawn_blocking;
-use crate::bucket::{Folder, Owner};
 use crate::model::Timestamp;
+use crate::platform::boxed::spawn_blocking;
 use crate::service::backup::status::{BackupSchedule, BackupStatus, Standing};
+use crate::storage::bucket::{Folder, Owner};
 
 pub(super) struct Prefix {
     pub(super) schedule: BackupSchedule,

@@ -13,13 +13,13 @@ use tokio::sync::mpsc;
 use tokio::time::Instant;
 
 use super::prefix::Prefix;
-use crate::boxed::try_join_all;
-use crate::bucket::{Folder, Name, Saved, Upload};
 use crate::model::{BackupLine, Operation, Phase, RegistryChange};
+use crate::platform::boxed::try_join_all;
 use crate::raft::message::StatusRequest;
 use crate::service::backup::whole::Backups;
 use crate::service::error::Error;
-use crate::snapshot;
+use crate::storage::bucket::{Folder, Name, Saved, Upload};
+use crate::storage::snapshot;
 
 /// The limit for a request to the cluster.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(5);

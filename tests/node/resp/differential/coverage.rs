@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use kvorum::resp::command_table;
+use kvorum::api::resp::command_table;
 
 use super::generate::words;
 use super::pools::usual_words;

@@ -2,11 +2,11 @@
 
 use std::fmt::Write as _;
 
+use kvorum::engine::store::{Effects, RecordRef, Store};
 use kvorum::model::{
     Access, Accounted, Answer, Command, Denial, Key, Outcome, Permissions, Query, Reason, SecretHash,
     Settings, Slot, Timestamp, Touch, Transaction, Version,
 };
-use kvorum::store::{Effects, RecordRef, Store};
 
 use crate::store::golden::script::{Line, Part, Touched};
 

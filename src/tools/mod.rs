@@ -1,0 +1,5 @@
+//! The programs that talk to servers. They take options and return reports: only `cli` prints.
+
+pub(crate) mod bench;
+pub(crate) mod client;
+pub(crate) mod import;
