@@ -26,37 +26,32 @@
 //!
 //! The store decides permissions. Limits of requests and protocols belong to the floors above.
 
-mod apply;
-mod bootstrap;
-mod cluster;
-mod commit;
+mod admission;
 mod config;
-mod datadir;
+mod consensus;
 mod error;
-mod founder;
+mod feed;
 mod inbound;
 mod log;
+mod membership;
 mod node;
 mod options;
-mod outbound;
 mod peer;
-mod proposal;
-mod propose;
+mod pending;
 mod read;
+mod recovery;
+mod replica;
+mod snapshots;
 mod status;
 mod time;
 mod types;
+mod write;
 
-pub(crate) use apply::{Base, Compacted, FeedReader, Gone, Settlement, Sleeper, TrackedKey, Wakeups};
-pub(crate) use cluster::{Cluster, Latencies, Latency, MemberStatus};
 pub(crate) use config::TlsFiles;
 pub use config::{Config, PeerConfig, SnapshotConfig};
-pub(crate) use datadir::{
-    Created, Deletion, Flush, LastState, Losses, Moment, OLD_LOGINS, Past, PastError, Rebuilt, Seed,
-    StoppedNode, check_files, check_identity, find_backup, is_first_start, original_cluster,
-};
-pub use datadir::{Restored, recover, replay_log, restore};
 pub use error::{AdminError, ClusterError, Failure, ReadError, WriteError};
+pub(crate) use feed::{Compacted, FeedReader, Gone, Sleeper, TrackedKey, Wakeups};
+pub(crate) use membership::{Cluster, Latencies, Latency, MemberStatus, NOT_APPLIED};
 pub use node::{Backup, Consistency, Node, Read};
 pub(crate) use node::{Parked, Unparked};
 pub use options::{Lifetimes, Motive, Options, Pause, Restore, YieldPolicy};
@@ -66,7 +61,14 @@ pub(crate) use peer::message;
 pub(crate) use peer::message::{StatsReply, StatsRequest, StatsSample};
 pub use peer::transport::{Connection, Incoming, Transport};
 pub(crate) use peer::{CallError, Link, Rejection};
-pub(crate) use proposal::{Liveness, Reply, WriteOptions, gather};
+pub(crate) use pending::{Liveness, Reply, WriteOptions, gather};
+pub(crate) use recovery::{
+    Created, Deletion, Flush, LastState, Losses, Moment, OLD_LOGINS, Past, PastError, Rebuilt, Seed,
+    StoppedNode, check_files, check_identity, find_backup, is_first_start, original_cluster,
+};
+pub use recovery::{Restored, recover, replay_log, restore};
+pub(crate) use replica::Settlement;
+pub(crate) use snapshots::Base;
 pub(crate) use status::Saves;
 pub use status::Status;
 pub(crate) use status::{Compaction, Figures, LeaderFigures, StoreStatus, Taken};
@@ -93,4 +95,3 @@ pub mod snapshot {
 
 #[cfg(test)]
 mod tests;
-pub(crate) use cluster::NOT_APPLIED;

@@ -20,10 +20,12 @@ use crate::model::{
 use crate::platform::clock::{Clock, ManualClock, SystemClock};
 use crate::platform::disk::{Disk, Faulty, Real};
 use crate::raft::Node;
-use crate::raft::apply::{Applied, Replica, Snapshots, StateMachine};
+use crate::raft::consensus::StateMachine;
 use crate::raft::log::{GroupLog, LogStore, PayloadReader};
 use crate::raft::node::Consistency;
-use crate::raft::proposal::{Batch, InFlight, ParcelKind, Pending, Proposal};
+use crate::raft::pending::{Batch, InFlight, ParcelKind, Pending, Proposal};
+use crate::raft::replica::{Applied, Replica};
+use crate::raft::snapshots::Snapshots;
 use crate::raft::types::{Entry, GroupId, TypeConfig, from_wal, to_record, vote_from_wal};
 use crate::storage::snapshot::Folder;
 use crate::storage::wal::{self, Admission, Urgency, Wal};
@@ -50,7 +52,7 @@ impl StoreBuilder<TypeConfig, LogStore, StateMachine, TempDir> for OnDisk {
             (crate::model::Level::LATEST, 4_096),
         );
         let folder = Folder::open(disk, &directory.path().join("snapshots")).expect("a new folder");
-        let retention = super::apply::Retention::new(
+        let retention = crate::raft::snapshots::Retention::new(
             folder,
             log.clone(),
             Default::default(),

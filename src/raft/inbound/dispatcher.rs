@@ -18,20 +18,20 @@ use super::shards::{self, ShardHandler};
 use crate::model::{ClockOffset, LogEntry, Slot, Timestamp, Touch, Version, codec};
 use crate::platform::boxed::{boxed, spawn_blocking};
 use crate::platform::telemetry::trace::{Context, Stages};
-use crate::raft::apply::{LruSample, Raft, Snapshots};
-use crate::raft::bootstrap::BootstrapState;
-use crate::raft::cluster::{Members, overview};
-use crate::raft::founder::MissedCalls;
+use crate::raft::consensus::Raft;
+use crate::raft::consensus::outbound::{HEARTBEAT_TIMEOUT, Roster, clocks_message, convert};
 use crate::raft::log::sync_wal;
-use crate::raft::outbound::{HEARTBEAT_TIMEOUT, Roster, clocks_message, convert};
+use crate::raft::membership::{BootstrapState, Members, MissedCalls, overview};
 use crate::raft::peer::message::{
     self, Envelope, Forward, Forwarded, PeerRequest, PeerResponse, ReadAt, StreamedRequest, StreamedResponse,
     TransactionTrace, bounded_frames, reply_frames, together,
 };
 use crate::raft::peer::{Joiner, Messages, Rejection, SHARD_GROUP};
-use crate::raft::proposal::WriteOptions;
-use crate::raft::propose::ForwardedWrite;
+use crate::raft::pending::WriteOptions;
 use crate::raft::read::ReadBarrier;
+use crate::raft::replica::LruSample;
+use crate::raft::snapshots::Snapshots;
+use crate::raft::write::ForwardedWrite;
 use crate::storage::wal::Wal;
 
 /// Most requests of one stream that are answered at the same time. Further ones wait.

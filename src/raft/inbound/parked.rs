@@ -12,7 +12,7 @@ use crate::model::{Fence, Tag};
 use crate::platform::boxed::boxed;
 use crate::raft::WriteError;
 use crate::raft::peer::message::{Accepted, PeerRequest, PeerResponse, Unparked, encode_replies};
-use crate::raft::proposal::RoundReceiver;
+use crate::raft::pending::RoundReceiver;
 use crate::raft::read::LeaderTracker;
 
 const TIMEOUT: Duration = Duration::from_secs(1);

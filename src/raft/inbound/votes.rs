@@ -5,7 +5,7 @@ use openraft::raft::{TransferLeaderRequest, VoteResponse};
 use tokio::time::Instant;
 
 use super::dispatcher::MemberHandles;
-use crate::raft::outbound::{clocks_message, convert};
+use crate::raft::consensus::outbound::{clocks_message, convert};
 use crate::raft::peer::{Rejection, message};
 use crate::raft::types::TypeConfig;
 

@@ -18,7 +18,7 @@ use super::group_log::GroupLog;
 use super::hard_state::HardState;
 use super::placeholders::{APPLY_READ_BYTES, PayloadReader, missing, placeholder};
 use crate::platform::telemetry::trace::Span;
-use crate::raft::proposal::Pending;
+use crate::raft::pending::Pending;
 use crate::raft::types::{
     Entry, LogId, TypeConfig, Vote, from_record, from_wal, to_record, to_wal, vote_from_wal, vote_to_wal,
 };

@@ -9,7 +9,7 @@ use std::sync::LazyLock;
 use bytes::Bytes;
 
 use super::group_log::GroupLog;
-use crate::raft::proposal::Proposal;
+use crate::raft::pending::Proposal;
 use crate::raft::types::{Entry, Payload, from_record, from_wal};
 use crate::storage::wal;
 

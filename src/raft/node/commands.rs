@@ -8,7 +8,7 @@ use crate::engine::store::{Fault, View};
 use crate::model::{Key, Principal, Touch};
 use crate::platform::boxed::boxed;
 use crate::raft::ReadError;
-use crate::raft::apply::TrackedKey;
+use crate::raft::feed::TrackedKey;
 
 impl Node {
     /// A view with these keys, as a read of that consistency sees them, at the time of its barrier. With a lease,

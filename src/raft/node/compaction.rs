@@ -8,7 +8,7 @@ use tokio::time::{Instant, timeout_at};
 use super::group::Group;
 use crate::platform::clock::Stopwatch;
 use crate::raft::AdminError;
-use crate::raft::apply::{Snapshot, SnapshotPermit};
+use crate::raft::snapshots::{Snapshot, SnapshotPermit};
 use crate::raft::status::{Compaction, Taken};
 
 /// A node with a bounded log reports one snapshot in this time.

@@ -18,8 +18,8 @@ use crate::platform::boxed::spawn_blocking;
 use crate::platform::clock::ticks;
 use crate::platform::disk::Ballast;
 use crate::raft::AdminError;
-use crate::raft::cluster::Members;
 use crate::raft::log::sync_wal;
+use crate::raft::membership::Members;
 use crate::storage::wal::{Lack, Room};
 
 /// How often a node checks its disk.

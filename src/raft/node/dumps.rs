@@ -16,7 +16,7 @@ use crate::model::sizing::snapshot_space_bytes;
 use crate::platform::boxed::boxed;
 use crate::platform::clock::Stopwatch;
 use crate::raft::AdminError;
-use crate::raft::apply::SnapshotPermit;
+use crate::raft::snapshots::SnapshotPermit;
 use crate::raft::status::Taken;
 use crate::storage::snapshot::{DataVersion, LiveContents, Sending};
 

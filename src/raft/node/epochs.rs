@@ -15,10 +15,10 @@ use tokio::time::{Instant, sleep};
 use crate::model::{Operation, Principal, Timestamp, Transaction, Version};
 use crate::platform::boxed::spawn_blocking;
 use crate::platform::system::random_id;
-use crate::raft::datadir::Rewind;
-use crate::raft::proposal::WriteOptions;
-use crate::raft::propose::Batcher;
+use crate::raft::pending::WriteOptions;
 use crate::raft::read::ReadBarrier;
+use crate::raft::recovery::Rewind;
+use crate::raft::write::Batcher;
 use crate::storage::directory::Directory;
 
 /// How long one attempt to begin an epoch, or to catch up, may take.

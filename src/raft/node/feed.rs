@@ -9,7 +9,7 @@ use super::group::Group;
 use super::handle::Node;
 use crate::engine::store::Events;
 use crate::model::{Database, Position, Timestamp};
-use crate::raft::apply::{Compacted, FeedReader};
+use crate::raft::feed::{Compacted, FeedReader};
 
 /// The events that this node has applied.
 #[derive(Clone, Copy)]

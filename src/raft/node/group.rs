@@ -24,20 +24,21 @@ use super::host::Host;
 use super::indexes::Indexes;
 use super::lag::Lag;
 use super::leadership::Leadership;
-use super::sizer::Sizer;
 use crate::engine::commands::Batch;
 use crate::model::{Level, Timestamp};
 use crate::platform::clock::Stopwatch;
 use crate::raft::Options;
-use crate::raft::apply::{LruSample, MemoryLimit, Raft, Replica, Snapshots};
-use crate::raft::cluster::{Members, MembersConfig};
-use crate::raft::commit::Committer;
-use crate::raft::datadir::TimeNote;
+use crate::raft::admission::{MemoryLimit, Sizer};
+use crate::raft::consensus::{Committer, Raft};
 use crate::raft::inbound::MemberHandles;
 use crate::raft::log::{GroupLog, HardState};
-use crate::raft::propose::{Batcher, Forwarder, Write};
+use crate::raft::membership::{Members, MembersConfig};
 use crate::raft::read::{Contact, LeaderTracker, MAX_LEADER_LEASE, ReadBarrier, ReadLease};
+use crate::raft::recovery::TimeNote;
+use crate::raft::replica::{LruSample, Replica};
+use crate::raft::snapshots::Snapshots;
 use crate::raft::time::ClusterTime;
+use crate::raft::write::{Batcher, Forwarder, Write};
 
 /// A node whose log has lacked a committed entry for this long is not ready. By default, a read times out after five seconds.
 const MAX_LOG_LAG: Duration = Duration::from_secs(3);

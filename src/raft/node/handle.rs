@@ -13,11 +13,12 @@ use crate::engine::store::KeyScan;
 use crate::model::{Answer, Found, Key, Outcome, Principal, Query, Settings, Timestamp, Touch, Transaction};
 use crate::platform::boxed::boxed;
 use crate::platform::telemetry::trace::{self, Span};
-use crate::raft::apply::{Gone, Memento};
-use crate::raft::cluster::TRANSFER_TIMEOUT;
+use crate::raft::feed::Gone;
+use crate::raft::membership::TRANSFER_TIMEOUT;
 use crate::raft::peer::message::{Notes, PeerRequest};
-use crate::raft::proposal::WriteOptions;
+use crate::raft::pending::WriteOptions;
 use crate::raft::read::{AllKeys, Route};
+use crate::raft::replica::Memento;
 use crate::raft::status::{Compaction, Taken};
 use crate::raft::{AdminError, Failure, ReadError, Reply, WriteError};
 

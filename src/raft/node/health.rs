@@ -13,8 +13,9 @@ use tokio::time::timeout;
 use crate::platform::clock::ticks;
 use crate::platform::shutdown::Tasks;
 use crate::raft::Failure;
-use crate::raft::apply::{Raft, Replica};
+use crate::raft::consensus::Raft;
 use crate::raft::read::LeaderTracker;
+use crate::raft::replica::Replica;
 use crate::raft::types::RoleChanges;
 use crate::storage::wal::Wal;
 

@@ -17,14 +17,15 @@ use super::epochs::Epochs;
 use super::host::Host;
 use crate::model::{Command, Level, Operation, Policy, Principal, RegistryChange, Settings, Transaction};
 use crate::platform::system::random_id;
-use crate::raft::apply::{Raft, Replica};
-use crate::raft::cluster::{VoterDisks, elected_term};
+use crate::raft::consensus::Raft;
+use crate::raft::consensus::outbound::Roster;
 use crate::raft::log::HardState;
-use crate::raft::outbound::Roster;
-use crate::raft::proposal::WriteOptions;
-use crate::raft::propose::Batcher;
+use crate::raft::membership::{VoterDisks, elected_term};
+use crate::raft::pending::WriteOptions;
+use crate::raft::replica::Replica;
 use crate::raft::time::ClusterTime;
 use crate::raft::types::RoleChanges;
+use crate::raft::write::Batcher;
 use crate::raft::{Failure, Options, WriteError};
 
 /// After this time without its first entry, a leader tells its followers that it cannot serve.

@@ -11,11 +11,11 @@ use tokio::time::{Instant, sleep, timeout_at};
 use super::group::Group;
 use crate::model::{Class, ClockOffset, Level, Operation, Principal, RegistryChange, Touch, Transaction};
 use crate::platform::clock::ticks;
-use crate::raft::apply::SAMPLE_SIZE;
-use crate::raft::cluster::Notices;
+use crate::raft::membership::Notices;
 use crate::raft::peer::message::{Notes, PeerRequest};
-use crate::raft::proposal::WriteOptions;
+use crate::raft::pending::WriteOptions;
 use crate::raft::read::{CONTACT_INTERVAL, Route};
+use crate::raft::replica::SAMPLE_SIZE;
 use crate::raft::time::CLOCK_ADVICE;
 use crate::storage::wal::Room;
 

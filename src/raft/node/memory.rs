@@ -10,7 +10,7 @@ use crate::model::Transaction;
 use crate::model::sizing::{Estimate, Load, MemoryUse, Sizing};
 use crate::platform::allocator::without_thread_cache;
 use crate::platform::clock::ticks;
-use crate::raft::apply::MemoryLimit;
+use crate::raft::admission::MemoryLimit;
 
 /// How often the node checks whether its store is fragmented.
 const CHECK_INTERVAL: Duration = Duration::from_millis(200);

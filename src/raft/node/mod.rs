@@ -46,7 +46,6 @@ mod saves;
 mod scan;
 mod scripts;
 mod shard;
-mod sizer;
 mod snapshot_policy;
 mod start;
 mod status;

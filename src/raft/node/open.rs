@@ -17,10 +17,9 @@ use super::host::Host;
 use super::peer_setup::PeerSetup;
 use super::start::FAILED_START_TIMEOUT;
 use crate::model::ShardId;
-use crate::raft::bootstrap::Formation;
-use crate::raft::datadir::{Beginning, Claimed, Recovered, claim, recover_node};
-use crate::raft::founder::await_invitation;
+use crate::raft::membership::{Formation, await_invitation};
 use crate::raft::options::off_runtime;
+use crate::raft::recovery::{Beginning, Claimed, Recovered, claim, recover_node};
 use crate::raft::{Motive, OpenError, Options, Transport};
 use crate::storage::wal;
 

@@ -11,7 +11,7 @@ use super::handle::Node;
 use super::removal_watch::retire;
 use crate::model::{Level, NodeId};
 use crate::platform::boxed::{boxed, spawn_blocking};
-use crate::raft::cluster::{Cluster, Latencies, Members};
+use crate::raft::membership::{Cluster, Latencies, Members};
 use crate::raft::peer::message::AdminTask;
 use crate::raft::{ClusterError, OpenError, Retired};
 use crate::storage::directory::Directory;

@@ -6,9 +6,9 @@ use std::sync::Arc;
 
 use crate::engine::commands::{Replies, Turn};
 use crate::raft::WriteError;
-use crate::raft::apply::{Settlement, Tagged};
 use crate::raft::peer::message::decode_replies;
-use crate::raft::proposal::{Lines, RoundReceiver};
+use crate::raft::pending::{Lines, RoundReceiver};
+use crate::raft::replica::{Settlement, Tagged};
 
 pub(crate) struct Parked {
     turn: Turn,

@@ -7,10 +7,10 @@ use tokio::time::{Duration, sleep};
 use crate::platform::boxed::spawn_blocking;
 use crate::platform::shutdown::Tasks;
 use crate::platform::system::random_id;
-use crate::raft::bootstrap::{BootstrapState, PeerName};
-use crate::raft::datadir::Claimed;
 use crate::raft::inbound::{Dispatcher, Listener};
+use crate::raft::membership::{BootstrapState, PeerName};
 use crate::raft::peer::{Secret, Tls};
+use crate::raft::recovery::Claimed;
 use crate::raft::{OpenError, Options, Transport};
 
 /// The time between two reads of the secret and the certificates.

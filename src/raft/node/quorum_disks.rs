@@ -10,8 +10,8 @@ use tokio::time::{Duration, Instant, sleep};
 
 use super::group::Group;
 use crate::platform::clock::ticks;
-use crate::raft::cluster::{VoterDisks, elected_term};
-use crate::raft::propose::QuorumDisks;
+use crate::raft::admission::QuorumDisks;
+use crate::raft::membership::{VoterDisks, elected_term};
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 

@@ -9,7 +9,7 @@ use tokio::time::Duration;
 
 use super::host::Host;
 use crate::platform::boxed::{join_all, spawn_blocking};
-use crate::raft::cluster::Members;
+use crate::raft::membership::Members;
 use crate::raft::peer::message::{MembershipQuery, MembershipReply, PeerRequest, PeerResponse};
 use crate::raft::read::LeaderTracker;
 use crate::raft::{Failure, OpenError, Retired};

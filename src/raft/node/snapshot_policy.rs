@@ -10,7 +10,7 @@ use crate::model::sizing::DiskSizes;
 use crate::platform::boxed::spawn_blocking;
 use crate::platform::clock::ticks;
 use crate::raft::AdminError;
-use crate::raft::datadir::Losses;
+use crate::raft::recovery::Losses;
 
 /// Delay after a failed snapshot before the next attempt.
 const RETRY_DELAY: Duration = Duration::from_secs(10);

@@ -16,9 +16,9 @@ use super::host::Host;
 use super::peer_setup::PeerSetup;
 use super::removal_watch;
 use crate::platform::boxed::{boxed, spawn_blocking};
-use crate::raft::apply::Raft;
-use crate::raft::datadir::Recovery;
+use crate::raft::consensus::Raft;
 use crate::raft::log::GroupLog;
+use crate::raft::recovery::Recovery;
 use crate::raft::{Failure, OpenError, Options, WriteError};
 use crate::storage::snapshot::Folder;
 

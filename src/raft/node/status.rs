@@ -7,7 +7,7 @@ use openraft::async_runtime::WatchReceiver;
 
 use super::handle::Node;
 use crate::model::{Answer, ClockOffset, Key, Level, NodeId, Principal, Query};
-use crate::raft::cluster::matched;
+use crate::raft::membership::matched;
 use crate::raft::read::Contact;
 use crate::raft::status::{Figures, LeaderFigures, Status, StoreStatus};
 use crate::raft::types::LogId;

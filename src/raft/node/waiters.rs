@@ -6,7 +6,7 @@ use super::group::Group;
 use super::handle::Node;
 use crate::engine::commands::Turn;
 use crate::model::{Demand, Key, Timestamp};
-use crate::raft::apply::{Sleeper, StreamMarks};
+use crate::raft::feed::{Sleeper, StreamMarks};
 
 /// The clients of this node that wait for elements.
 #[derive(Clone, Copy)]

@@ -28,11 +28,11 @@ use crate::model::limits::MAX_ROUND_BYTES;
 use crate::model::{Fence, Level, Query, Tag, Transaction};
 use crate::platform::boxed::boxed;
 use crate::platform::telemetry::trace::Stages;
-use crate::raft::apply::{Settlement, Tagged};
 use crate::raft::peer::message::{Notes, PeerRequest, decode_replies};
-use crate::raft::proposal::{RoundReceiver, WriteOptions};
-use crate::raft::propose::{Write, forward_long};
+use crate::raft::pending::{RoundReceiver, WriteOptions};
 use crate::raft::read::Route;
+use crate::raft::replica::{Settlement, Tagged};
+use crate::raft::write::{Write, forward_long};
 use crate::raft::{Reply, WriteError};
 
 /// How often a write past its failover deadline checks the leader.

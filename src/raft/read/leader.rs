@@ -12,11 +12,11 @@ use parking_lot::Mutex;
 use tokio::time::{Duration, Instant, timeout_at};
 
 use crate::model::member::Member;
-use crate::raft::apply::Raft;
+use crate::raft::consensus::Raft;
+use crate::raft::consensus::outbound::{PeerHandle, Roster};
 use crate::raft::log::{HardState, is_quorum};
-use crate::raft::outbound::{PeerHandle, Roster};
-use crate::raft::propose::Batcher;
 use crate::raft::types::{RoleChanges, StoredMembership};
+use crate::raft::write::Batcher;
 
 /// Delay before the next look for a leader.
 const LEADER_RETRY_DELAY: Duration = Duration::from_millis(20);

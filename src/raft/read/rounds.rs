@@ -7,7 +7,7 @@ use tokio::time::Instant;
 use super::read_index::ReadBarrier;
 use crate::engine::commands::Replies;
 use crate::raft::WriteError;
-use crate::raft::proposal::Evaluated;
+use crate::raft::pending::Evaluated;
 
 impl ReadBarrier {
     /// Returns the replies of a batch once they hold. Those of a round with an entry hold at once.

@@ -19,7 +19,7 @@ use rmp::{decode, encode};
 
 use super::type_config::{Entry, LogId, Payload, StoredMembership, from_wal, to_wal};
 use crate::model::member::Member;
-use crate::raft::proposal::Proposal;
+use crate::raft::pending::Proposal;
 use crate::storage::wal;
 
 const BLANK: u8 = 0x80;

@@ -9,7 +9,7 @@ use openraft::vote::RaftLeaderId;
 
 use super::runtime::Runtime;
 use crate::model::member::Member;
-use crate::raft::proposal::Proposal;
+use crate::raft::pending::Proposal;
 use crate::storage::wal;
 
 /// The number of a raft group. Every record in the log and every message between members names its group.

@@ -14,7 +14,7 @@ use super::*;
 use crate::model::{Command, Condition, Expiry, Key};
 use crate::platform::clock::SystemClock;
 use crate::platform::disk::Faulty;
-use crate::raft::proposal::{Proposal, WriteOptions};
+use crate::raft::pending::{Proposal, WriteOptions};
 use crate::raft::{OpenError, Options, PeerConfig};
 use crate::storage::wal;
 

@@ -7,7 +7,7 @@ use bytes::Bytes;
 
 use crate::engine::store::{Events, Sight};
 use crate::model::{Cause, Database, Denial, EvictionRules, Position, Principal, Timestamp};
-use crate::raft::apply::FeedReader;
+use crate::raft::feed::FeedReader;
 use crate::raft::node::handle::Node;
 use crate::raft::node::indexes::Ownership;
 

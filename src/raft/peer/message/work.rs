@@ -13,7 +13,7 @@ use crate::model::{
     Database, Key, Kind, Level, Listing, LogEntry, Mode, OrderedPage, OrderedScan, Principal, Query,
     ShardPage, Timestamp, Transaction, codec,
 };
-use crate::raft::proposal::Reply;
+use crate::raft::pending::Reply;
 
 /// A transaction with its reads. A read by itself is a transaction without commands.
 #[derive(Clone, PartialEq, Message)]

@@ -1,0 +1,91 @@
+//! [`Sizer`]: the sizing of a node, and the parts of its load that depend on the past.
+
+use parking_lot::Mutex;
+use tokio::sync::Notify;
+use tokio::time::{Duration, Instant};
+
+use crate::model::sizing::{Load, Sizing};
+use crate::storage::wal::Wal;
+
+/// How often the rate of writes and the size of the disk are measured.
+const MEASURE_INTERVAL: Duration = Duration::from_secs(1);
+
+/// A peak of the data counts for one to two of these.
+const PEAK_WINDOW: Duration = Duration::from_secs(3_600);
+
+/// Buffers stay small for this long after memory was short.
+const SHORTAGE_TIME: Duration = Duration::from_secs(60);
+
+pub(crate) struct Sizer {
+    state: Mutex<State>,
+    /// Notified when a bounded log is long enough for a snapshot.
+    pub(crate) snapshot_due: Notify,
+}
+
+struct State {
+    sizing: Sizing,
+    /// The peaks of the data in the last window and in this one.
+    peaks: [u64; 2],
+    window_end: Instant,
+    /// The appended bytes at the last measurement of the rate.
+    appended_bytes: u64,
+    measured_at: Instant,
+    log_bytes_per_s: u64,
+    short_until: Instant,
+}
+
+impl Sizer {
+    pub(crate) fn new(sizing: Sizing) -> Sizer {
+        let now = Instant::now();
+        let state = State {
+            sizing,
+            peaks: [0; 2],
+            window_end: now + PEAK_WINDOW,
+            appended_bytes: 0,
+            measured_at: now,
+            log_bytes_per_s: 0,
+            short_until: now,
+        };
+        Sizer { state: Mutex::new(state), snapshot_due: Notify::new() }
+    }
+
+    pub(crate) fn sizing(&self) -> Sizing {
+        self.state.lock().sizing
+    }
+
+    pub(crate) fn resize_container(&self, container_bytes: Option<u64>) {
+        self.state.lock().sizing.container_bytes = container_bytes;
+    }
+
+    /// Takes the present figures. The result lacks the limit and the flushes of the store.
+    pub(crate) fn measure(&self, wal: &Wal, data_bytes: u64, resident_bytes: u64) -> Load {
+        let now = Instant::now();
+        let mut state = self.state.lock();
+        let log = wal.stats();
+        if now >= state.measured_at + MEASURE_INTERVAL {
+            state.log_bytes_per_s = (log.appended_bytes - state.appended_bytes) * 1_000
+                / (now - state.measured_at).as_millis() as u64;
+            state.appended_bytes = log.appended_bytes;
+            state.measured_at = now;
+            let space = wal.disk_space();
+            state.sizing = state.sizing.on_disk(space.size_bytes);
+            state.sizing.log_space_bytes = space.free_bytes.saturating_add(log.bytes);
+        }
+        if now >= state.window_end {
+            state.peaks = [state.peaks[1], 0];
+            state.window_end = now + PEAK_WINDOW;
+        }
+        state.peaks[1] = state.peaks[1].max(data_bytes);
+        if resident_bytes >= state.sizing.pressure_bytes() {
+            state.short_until = now + SHORTAGE_TIME;
+        }
+        Load {
+            data_bytes: state.peaks[0].max(state.peaks[1]),
+            log_bytes: log.bytes,
+            // A burst counts from its start, because a small store would take many snapshots in its first second.
+            log_bytes_per_s: state.log_bytes_per_s.max(log.appended_bytes - state.appended_bytes),
+            is_short_of_memory: now < state.short_until,
+            ..Load::default()
+        }
+    }
+}
