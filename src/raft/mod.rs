@@ -73,25 +73,7 @@ pub(crate) use status::Saves;
 pub use status::Status;
 pub(crate) use status::{Compaction, Figures, LeaderFigures, StoreStatus, Taken};
 
-pub(crate) use crate::engine::store::{
-    AccountTotals, Assembler, ClassStats, Collection, Events, Fault, KeyScan, Permit, Stored, Stream, Value,
-    View, parts,
-};
-/// The accounts in the store, and the rights of a principal.
-pub(crate) use crate::engine::store::{Accounts, Rights};
-pub(crate) use crate::model::member::check_address;
-pub(crate) use crate::storage::directory::ADMIN_SOCKET;
 pub use crate::storage::directory::{OpenError, Retired};
-
-/// Bytes that an entry counts toward `max_bytes`, from the lengths of its key and value.
-pub(crate) use crate::engine::store::cost as entry_bytes;
-
-/// Snapshots: the store in one file. These items write, verify, load and rewrite such files.
-pub mod snapshot {
-    pub use crate::storage::snapshot::{
-        Built, Change, Deadlines, Error, Folder, Loaded, Meta, Progress, Rewrite, build, verify,
-    };
-}
 
 #[cfg(test)]
 mod tests;

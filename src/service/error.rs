@@ -4,10 +4,11 @@ use std::borrow::Cow;
 
 use super::request::Removal;
 use crate::engine::commands::Failure;
+use crate::engine::store::Fault;
 use crate::model::code::Code;
 use crate::model::limits::MAX_VALUE_BYTES;
 use crate::model::{Denial, InvalidDatabase, InvalidPosition, KeyError, PermissionError, Version};
-use crate::raft::{self, AdminError, Fault};
+use crate::raft::{self, AdminError};
 
 /// The value is not a number.
 pub(super) const NOT_AN_INTEGER: Error = Error::NotAnInteger("the value is not a 64-bit decimal integer");

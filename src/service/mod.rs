@@ -89,12 +89,13 @@ pub(crate) use watch::{Changes, Event, EventStream, Update, Watch, WatchKeys, Wa
 pub(crate) use watchers::WatchConfig;
 
 pub(crate) use crate::engine::commands::{ScriptConfig, integer};
+pub(crate) use crate::engine::store::cost as entry_bytes;
+pub(crate) use crate::engine::store::{ClassStats, Collection, Fault, KeyScan, Stream};
 pub use crate::model::code::Code;
 pub use crate::raft::Consistency;
 pub(crate) use crate::raft::message::{ClientsReply, ClientsRequest, HistoryEntry, Invalidations};
 pub(crate) use crate::raft::{
-    Base, ClassStats, Cluster, Collection, Compaction, Fault, Gone, KeyScan, Latencies, Latency, Liveness,
-    MemberStatus, Status, StoreStatus, Stream, Taken, entry_bytes,
+    Base, Cluster, Compaction, Gone, Latencies, Latency, Liveness, MemberStatus, Status, StoreStatus, Taken,
 };
 pub(crate) use crate::storage::history::{Audit, Slow, SlowDetails};
 pub(crate) use accounts::AdminPassword;

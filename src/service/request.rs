@@ -2,8 +2,9 @@
 
 use bytes::Bytes;
 
+use crate::engine::store::KeyScan;
 use crate::model::{Bookmark, Condition, Expiry, Item, Key, Kind, Timestamp, Ttl, Version};
-use crate::raft::{Consistency, Gone, KeyScan};
+use crate::raft::{Consistency, Gone};
 
 /// Reads a value.
 #[derive(Debug)]

@@ -3,5 +3,5 @@
 pub(crate) mod bucket;
 pub(crate) mod directory;
 pub(crate) mod history;
-pub(crate) mod snapshot;
+pub mod snapshot;
 pub mod wal;

@@ -13,7 +13,7 @@ pub(crate) const FOLDERS: &[(&str, &[Layer])] = &[
         "cli",
         &[(
             "cli",
-            "import bench client app bucket config http resp kubernetes net service raft snapshot rdb store wal history certificate sizing clock model text disk auth telemetry shutdown http_client",
+            "import bench client app bucket config http resp kubernetes net service raft directory snapshot rdb store wal history certificate sizing clock model text disk auth telemetry shutdown http_client",
         )],
     ),
     (
@@ -30,7 +30,7 @@ pub(crate) const FOLDERS: &[(&str, &[Layer])] = &[
             ),
             (
                 "config",
-                "http resp ui grpc kubernetes net service raft commands bucket store wal history sizing model text disk auth telemetry shutdown",
+                "http resp ui grpc kubernetes net service raft commands bucket store wal history sizing member model text disk auth telemetry shutdown",
             ),
             // Queries to the orchestrator, and the tasks that a node performs for it.
             ("kubernetes", "service http_client model text disk"),
@@ -50,7 +50,7 @@ pub(crate) const FOLDERS: &[(&str, &[Layer])] = &[
         "service",
         &[(
             "service",
-            "raft snapshot bucket commands rdb store history sizing clock model text auth telemetry shutdown boxed",
+            "raft snapshot bucket commands rdb store history sizing member clock model text auth telemetry shutdown boxed",
         )],
     ),
     (

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Output;
 
 use kvorum::platform::disk::Real;
-use kvorum::raft::snapshot;
+use kvorum::storage::snapshot;
 use serde_json::{Value, json};
 
 use crate::harness::cluster::{Cluster, leader_of, settled};

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use kvorum::engine::store::{Effects, Store};
 use kvorum::model::{Command, Condition, Expiry, Key, Query, Timestamp, Transaction};
 use kvorum::platform::disk::Faulty;
-use kvorum::raft::snapshot::{Folder, verify};
+use kvorum::storage::snapshot::{Folder, verify};
 use xxhash_rust::xxh3::xxh3_128;
 
 const DIR: &str = "/data/snapshots";

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use crate::cli::exit::{Exit, Failure};
 use crate::platform::disk::connect_at;
-use crate::raft::ADMIN_SOCKET;
+use crate::storage::directory::ADMIN_SOCKET;
 
 /// Whether a node listens to the socket in `directory`.
 pub(crate) fn is_there(directory: &Path) -> bool {

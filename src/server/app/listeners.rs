@@ -17,9 +17,10 @@ use crate::platform::disk::{Real, SocketName, listen_at, listen_on};
 use crate::platform::net::{Neighbours, Port, ProxyProtocol, ServerTls, TlsFiles};
 use crate::platform::shutdown::Tasks;
 use crate::platform::text::UndoCommand;
-use crate::raft::{ADMIN_SOCKET, OpenError};
+use crate::raft::OpenError;
 use crate::server::config::{Config, system_bytes, usage};
 use crate::service::Gate;
+use crate::storage::directory::ADMIN_SOCKET;
 
 /// How long the first clients of `redis-server` wait before they get LOADING. Test fixtures take an open port for a
 /// server that is ready.

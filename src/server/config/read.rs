@@ -17,6 +17,7 @@ use super::origin::Origin;
 use super::size::{self, Size};
 use crate::api::http;
 use crate::model::Level;
+use crate::model::member;
 use crate::model::sizing::MIN_CONTAINER_BYTES;
 use crate::raft;
 use crate::storage::bucket::Location;
@@ -193,7 +194,7 @@ pub(super) fn listen(text: &str) -> Read<Listen> {
 }
 
 pub(super) fn host_and_port(text: &str) -> Read<String> {
-    raft::check_address(text).map_err(|what| format!("{text} {what}"))?;
+    member::check_address(text).map_err(|what| format!("{text} {what}"))?;
     Ok(text.to_owned())
 }
 

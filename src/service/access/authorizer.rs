@@ -16,9 +16,10 @@ use super::configured::ConfiguredUsers;
 use crate::engine::commands::{
     Call, Failure, Refusal, Spec, check_admin, check_keys, check_restrictions, refusal,
 };
+use crate::engine::store::Permit;
 use crate::model::{Access, Patterns, Principal, Role, Scope, UserName};
 use crate::platform::boxed::boxed;
-use crate::raft::{Consistency, Node, Permit, ReadError};
+use crate::raft::{Consistency, Node, ReadError};
 use crate::service::config::Config;
 use crate::service::error::Error;
 

@@ -7,10 +7,11 @@ use super::acl_passwords::{NO_SUCH_PASSWORD, PasswordRules};
 use super::acl_rules::AclUser;
 use super::login::{Accounts, LAST_ADMIN, new_password, user_name};
 use crate::engine::commands::{Call, Flags, Refusal, all, check_admin, names_singly, refusal};
+use crate::engine::store::Rights;
 use crate::model::{
     AccountChange, AllKeys, PasswordHash, Permissions, Principal, Role, ShardId, User, UserId, UserName,
 };
-use crate::raft::{Consistency, Rights};
+use crate::raft::Consistency;
 use crate::service::context::Requester;
 use crate::service::error::Error;
 

@@ -4,12 +4,14 @@ use std::sync::Arc;
 
 use super::login::{Accounts, label};
 use super::views::{CredentialView, Me, UserView};
+use crate::engine::store;
+use crate::engine::store::Rights;
 use crate::model::{
     AccountChange, CredentialId, CredentialKind, NewCredential, Permissions, Principal, Role, Ttl, User,
     UserId, UserName,
 };
 use crate::platform::auth::{Hidden, Secret};
-use crate::raft::{self, Consistency, Rights};
+use crate::raft::Consistency;
 use crate::service::context::Requester;
 use crate::service::error::Error;
 
@@ -101,7 +103,7 @@ impl Accounts {
         // Afterwards, for the id. A client that hangs up before gets no secret, so nobody can use that token.
         self.audit.note(caller, "token-create", &format!("token {id} ({label}) of {}", user.name));
         // Another node may have applied the change before this one.
-        let find = |accounts: &raft::Accounts, _| accounts.credential(id).cloned();
+        let find = |accounts: &store::Accounts, _| accounts.credential(id).cloned();
         let held = self.node.accounts(Consistency::Linearizable, self.config.deadline(), find).await;
         let held = held.ok().flatten().ok_or(Error::UnknownOutcome)?;
         Ok((CredentialView::new(&held, &user, None, self.node.clock_offset()), secret.text(id)))
@@ -137,7 +139,7 @@ impl Accounts {
     /// Reads the accounts with a linearizable read.
     pub(super) async fn look_at_accounts<T>(
         &self,
-        look: impl FnOnce(&raft::Accounts, crate::model::Timestamp) -> Result<T, Error>,
+        look: impl FnOnce(&store::Accounts, crate::model::Timestamp) -> Result<T, Error>,
     ) -> Result<T, Error> {
         self.node.accounts(Consistency::Linearizable, self.config.deadline(), look).await?
     }
@@ -146,7 +148,7 @@ impl Accounts {
 /// The user called `name`, or else the caller, if the caller may decide on that account. Only admins learn that a name
 /// has no user.
 fn subject<'a>(
-    accounts: &'a raft::Accounts,
+    accounts: &'a store::Accounts,
     rights: &Rights<'a>,
     name: Option<&UserName>,
 ) -> Result<&'a Arc<User>, Error> {

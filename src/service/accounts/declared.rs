@@ -139,7 +139,7 @@ impl Accounts {
 }
 
 /// The declared users, and those that they imply. Admins come first, so that there is one after each change.
-fn wanted_users(accounts: &raft::Accounts, declared: &DeclaredUsers) -> Vec<Wanted> {
+fn wanted_users(accounts: &store::Accounts, declared: &DeclaredUsers) -> Vec<Wanted> {
     let mut wanted = Wanted::of(accounts, declared);
     let default = Wanted::admin("default", PasswordHash::configured());
     // Stored users without `default` have closed the server, and it stays closed.
@@ -163,7 +163,7 @@ fn wanted_users(accounts: &raft::Accounts, declared: &DeclaredUsers) -> Vec<Want
 }
 
 impl Wanted {
-    fn of(accounts: &raft::Accounts, declared: &DeclaredUsers) -> Vec<Wanted> {
+    fn of(accounts: &store::Accounts, declared: &DeclaredUsers) -> Vec<Wanted> {
         let wanted = |(name, user): (&UserName, &DeclaredUser)| {
             let stored = accounts.find_user(name).map(|stored| &stored.permissions);
             let permissions = user.forms.declared(stored);
@@ -180,7 +180,7 @@ impl Wanted {
         }
     }
 
-    fn changes(&self, accounts: &raft::Accounts) -> Vec<AccountChange> {
+    fn changes(&self, accounts: &store::Accounts) -> Vec<AccountChange> {
         let permissions = self.permissions.clone();
         let password = self.password.clone();
         let Some(stored) = accounts.find_user(&self.name) else {

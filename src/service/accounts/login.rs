@@ -153,7 +153,7 @@ impl Accounts {
             error => error,
         })?);
         // Another node may have applied the change before this one.
-        let find = |accounts: &crate::raft::Accounts, _| accounts.user(id).cloned();
+        let find = |accounts: &crate::engine::store::Accounts, _| accounts.user(id).cloned();
         let user = self.node.accounts(Consistency::Linearizable, self.config.deadline(), find).await;
         let user = user.ok().flatten().ok_or(Error::UnknownOutcome)?;
         self.open_session(origin, &user, wanted.remember).await
@@ -216,7 +216,7 @@ impl Accounts {
         boxed(async move {
             let known_as = name.to_ascii_lowercase();
             self.logins.check_throttle(&known_as, origin.address)?;
-            let find = |accounts: &crate::raft::Accounts, _| {
+            let find = |accounts: &crate::engine::store::Accounts, _| {
                 let user = UserName::new(name).ok().and_then(|name| accounts.find_user(&name).cloned());
                 (user, accounts.is_empty())
             };

@@ -87,7 +87,7 @@ impl Accounts {
             .audited(caller, "user-add", &format!("{name}, {role}"), self.account(caller, change))
             .await?;
         // Another node may have applied the change before this one.
-        let find = |accounts: &crate::raft::Accounts, _| {
+        let find = |accounts: &crate::engine::store::Accounts, _| {
             accounts.find_user(&name).map(|user| UserView::new(user, self.node.clock_offset()))
         };
         let user = self.node.accounts(Consistency::Linearizable, self.config.deadline(), find).await;

@@ -6,9 +6,11 @@ use bytes::Bytes;
 use tokio::time::Instant;
 
 use super::report::{Analysis, LargeKey};
+use crate::engine::store::KeyScan;
+use crate::engine::store::cost as entry_bytes;
 use crate::model::Database;
 use crate::model::limits::MAX_SCAN_ITEMS;
-use crate::raft::{Consistency, KeyScan, entry_bytes};
+use crate::raft::Consistency;
 use crate::service::context::Requester;
 use crate::service::error::Error;
 use crate::service::keys::Keys;

@@ -7,7 +7,7 @@ use parking_lot::Mutex;
 use tokio::sync::{Semaphore, watch};
 use tokio::time::{Duration, Instant, sleep_until};
 
-use crate::raft::AccountTotals;
+use crate::engine::store::AccountTotals;
 
 /// The time between two checks.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);

@@ -5,9 +5,10 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
+use crate::engine::store::ClassStats;
 use crate::model::{Class, EvictionRules, Principal, RuleTarget, Shard};
 use crate::platform::boxed::{boxed, try_join_all};
-use crate::raft::{ClassStats, Node};
+use crate::raft::Node;
 use crate::service::access::{AuditTrail, Authorizer};
 use crate::service::config::Config;
 use crate::service::context::Requester;

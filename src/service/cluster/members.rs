@@ -7,9 +7,10 @@ use tokio::time::Instant;
 
 use super::condition::outage;
 use super::probes::Probes;
+use crate::model::member::check_address;
 use crate::model::{Level, NodeId, Principal};
 use crate::platform::boxed::boxed;
-use crate::raft::{Cluster, Latencies, Node, Status, check_address};
+use crate::raft::{Cluster, Latencies, Node, Status};
 use crate::service::access::{AuditTrail, Authorizer};
 use crate::service::config::Config;
 use crate::service::context::Requester;

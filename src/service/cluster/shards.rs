@@ -3,9 +3,10 @@
 use std::future::Future;
 use std::sync::Arc;
 
+use crate::model::member::check_address;
 use crate::model::{KeyScope, Placement, Principal, Rule, ShardId};
 use crate::platform::boxed::boxed;
-use crate::raft::{Node, check_address};
+use crate::raft::Node;
 use crate::service::access::{AuditTrail, Authorizer};
 use crate::service::context::Requester;
 use crate::service::error::Error;

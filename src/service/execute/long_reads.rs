@@ -8,7 +8,8 @@ use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout_at};
 
 use crate::engine::commands::{Call, Pace, Replies, Status, Terms, evaluate};
-use crate::raft::{View, run_long};
+use crate::engine::store::View;
+use crate::raft::run_long;
 use crate::service::error::Error;
 
 /// The work of one command or transaction in place, and the replies of all.

@@ -7,11 +7,12 @@ use std::collections::HashMap;
 use std::future::Future;
 
 use super::executor::Executor;
+use crate::engine::store::{KeyScan, View};
 use crate::model::limits::MAX_READ_BYTES;
 use crate::model::{
     Answer, Command, Item, Key, Listing, OrderedScan, Principal, Query, ShardPage, Timestamp, Transaction,
 };
-use crate::raft::{Consistency, KeyScan, Read, View};
+use crate::raft::{Consistency, Read};
 use crate::service::context::Context;
 use crate::service::error::Error;
 

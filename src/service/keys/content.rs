@@ -6,6 +6,7 @@ use std::iter::once;
 
 use super::strings::Keys;
 use crate::engine::commands::{Requests, Terms};
+use crate::engine::store::{Collection, Value};
 use crate::model::code::Code;
 use crate::model::codec::{decode_import, encode_import};
 use crate::model::limits::MAX_READ_BYTES;
@@ -14,7 +15,7 @@ use crate::model::{
     Version,
 };
 use crate::raft::message::{GoneReply, KeyMessage, RecordsReply, ShardCall, Work};
-use crate::raft::{Collection, Consistency, Gone, Value};
+use crate::raft::{Consistency, Gone};
 use crate::service::context::{Context, Requester};
 use crate::service::error::Error;
 use crate::service::execute::{call, check, read_limit};

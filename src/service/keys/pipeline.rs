@@ -6,9 +6,10 @@
 use std::pin::pin;
 
 use super::strings::Keys;
+use crate::engine::store::KeyScan;
 use crate::model::{Database, Key, Listing, Query, Timestamp, Transaction};
 use crate::platform::boxed::boxed;
-use crate::raft::{Consistency, KeyScan, Read, Reply};
+use crate::raft::{Consistency, Read, Reply};
 use crate::service::context::{Context, Requester};
 use crate::service::error::Error;
 use crate::service::stats::{Counters, Timed};

@@ -9,9 +9,10 @@ use bytes::Bytes;
 use tokio::time::{Instant, timeout_at};
 
 use super::strings::Keys;
+use crate::engine::store::KeyScan;
 use crate::model::{Command, Condition, Database, Key, Listing, Mode, OrderedScan, Outcome, Transaction};
 use crate::platform::boxed::boxed;
-use crate::raft::{Consistency, KeyScan};
+use crate::raft::Consistency;
 use crate::service::context::Requester;
 use crate::service::error::Error;
 

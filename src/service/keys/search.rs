@@ -1,9 +1,10 @@
 //! Searches keys by prefix or glob pattern, and by type.
 
 use super::strings::Keys;
+use crate::engine::store::KeyScan;
 use crate::model::limits::MAX_SCAN_ITEMS;
 use crate::model::{Database, Item, Kind, Listing, Timestamp, glob};
-use crate::raft::{Consistency, KeyScan};
+use crate::raft::Consistency;
 use crate::service::context::Requester;
 use crate::service::error::Error;
 

@@ -5,9 +5,10 @@ use std::pin::pin;
 use tokio::time::Instant;
 
 use super::strings::Keys;
+use crate::engine::store::Stream;
 use crate::model::{Key, Kind, Query, StreamId, Timestamp};
+use crate::raft::Consistency;
 use crate::raft::message::{RecordsReply, ShardCall, Work};
-use crate::raft::{Consistency, Stream};
 use crate::service::context::{Context, Requester};
 use crate::service::error::Error;
 use crate::service::execute::keys_of;

@@ -9,6 +9,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep_until};
 
 use super::catalog::Moves;
+use crate::engine::store::Stored;
 use crate::model::codec::encode_import;
 use crate::model::limits::{MAX_TRANSACTION_BYTES, MAX_VALUE_BYTES};
 use crate::model::{
@@ -16,7 +17,7 @@ use crate::model::{
     shift_deadlines,
 };
 use crate::platform::boxed::boxed;
-use crate::raft::{Stored, run_long};
+use crate::raft::run_long;
 use crate::service::error::Error;
 use crate::service::shards::imports;
 

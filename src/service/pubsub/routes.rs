@@ -10,8 +10,8 @@ use super::changes::{Changes, Mark};
 use super::mailbox::{Mailbox, Push, PushKind};
 use super::tracking::Tracked;
 use crate::engine::commands::{Output, Protocol, may_monitor};
+use crate::engine::store::{Events, Permit};
 use crate::model::{Access, Message, Principal, Scope, glob};
-use crate::raft::{Events, Permit};
 use crate::service::client_options::OutputLimits;
 
 /// A report ends with the name at which it reaches this size.

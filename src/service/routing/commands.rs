@@ -8,10 +8,11 @@ use std::collections::BTreeMap;
 use super::retry::{Attempt, Routed};
 use super::route::Route;
 use crate::engine::commands::{Batch, Call, Replies, Spread, Target, Terms};
+use crate::engine::store::Fault;
 use crate::model::limits::{MAX_BATCH_BYTES, MAX_READ_BYTES, MAX_ROUND_BYTES};
 use crate::model::{HashSlot, Shard, ShardId};
 use crate::platform::boxed::{boxed, join_all};
-use crate::raft::{Fault, WriteError};
+use crate::raft::WriteError;
 use crate::service::error::Error;
 use crate::service::execute::{Job, read_limit};
 

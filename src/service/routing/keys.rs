@@ -5,10 +5,11 @@ use std::sync::Arc;
 
 use super::retry::{Attempt, Routed};
 use super::route::{Route, Router};
+use crate::engine::store::KeyScan;
 use crate::model::{AccountChange, Answer, Command, Found, Key, Outcome, Phase, Query, ShardId, Transaction};
 use crate::platform::boxed::{boxed, join_all};
 use crate::raft::message::{ShardCall, ShardReply, Work};
-use crate::raft::{Consistency, KeyScan, Read, Reply};
+use crate::raft::{Consistency, Read, Reply};
 use crate::service::context::Context;
 use crate::service::error::Error;
 use crate::service::execute::{cover_reads, keys_of};

@@ -10,9 +10,10 @@ use std::borrow::Cow;
 
 use super::retry::{Attempt, Routed};
 use super::route::{Route, Router};
+use crate::engine::store::KeyScan;
 use crate::model::{Database, Listing, Shard, Timestamp};
+use crate::raft::Consistency;
 use crate::raft::message::{ListRequest, ShardCall};
-use crate::raft::{Consistency, KeyScan};
 use crate::service::context::Context;
 use crate::service::error::Error;
 use crate::service::shards::{consistency_code, reply_of};

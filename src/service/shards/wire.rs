@@ -1,9 +1,10 @@
 //! Errors, consistencies and values in the messages between shards.
 
+use crate::engine::store::{Assembler, Value, parts};
 use crate::model::code::Code;
 use crate::model::{Import, Imported, Key, Version};
+use crate::raft::Consistency;
 use crate::raft::message::ErrorReply;
-use crate::raft::{Assembler, Consistency, Value, parts};
 use crate::service::error::Error;
 use crate::service::request::Consistencies;
 

@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
+use crate::engine::store::Permit;
 use crate::model::{Access, Bookmark, Cause, Database, Key, Kind, Principal, Timestamp, Version};
-use crate::raft::{Compacted, FeedReader, Node, Permit};
+use crate::raft::{Compacted, FeedReader, Node};
 use crate::service::error::Error;
 
 /// An update ends with the transaction in which it reaches this size.

@@ -5,9 +5,10 @@ use std::time::Duration;
 use tokio::time::{Instant, timeout_at};
 
 use super::listen::Subscriptions;
+use crate::engine::store::Events;
 use crate::model::{Cause, Kind, Message, Timestamp};
+use crate::raft::Consistency;
 use crate::raft::message::{FollowReply, FollowRequest, FollowedEntry, FollowedMessage};
-use crate::raft::{Consistency, Events};
 use crate::service::error::Error;
 
 /// How long a request waits for messages. A response proves to its sender that it has missed nothing.

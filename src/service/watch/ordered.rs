@@ -3,10 +3,11 @@
 use bytes::Bytes;
 
 use super::positions::Watches;
+use crate::engine::store::KeyScan;
 use crate::model::OrderedScan;
 use crate::model::limits::MAX_KEY_BYTES;
 use crate::platform::boxed::boxed;
-use crate::raft::{Consistency, KeyScan};
+use crate::raft::Consistency;
 use crate::service::analysis::check_delimiter;
 use crate::service::context::Requester;
 use crate::service::error::Error;

@@ -4,10 +4,11 @@ use std::sync::Arc;
 
 use tokio::time::Instant;
 
+use crate::engine::store::KeyScan;
 use crate::model::{Bookmark, Listing, Shard};
 use crate::platform::boxed::{boxed, try_join_all};
 use crate::raft::message::StatusRequest;
-use crate::raft::{Consistency, KeyScan, Node};
+use crate::raft::{Consistency, Node};
 use crate::service::access::Authorizer;
 use crate::service::config::Config;
 use crate::service::context::{Context, Requester};

@@ -10,11 +10,11 @@ use kvorum::model::{
 };
 use kvorum::platform::clock::{Clock, ManualClock};
 use kvorum::platform::disk::{Disk, Faulty};
-use kvorum::raft::snapshot::{Folder, Loaded};
 use kvorum::raft::{
     Backup, Config, Consistency, Lifetimes, Motive, Node, OpenError, Options, Read, ReadError, Restore,
     Restored, restore,
 };
+use kvorum::storage::snapshot::{Folder, Loaded};
 use kvorum::storage::wal;
 use tokio::time::{Instant, sleep};
 

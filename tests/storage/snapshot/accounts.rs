@@ -6,7 +6,7 @@ use kvorum::model::{
     SecretHash, Timestamp, Transaction, UserId, UserName,
 };
 use kvorum::platform::disk::Faulty;
-use kvorum::raft::snapshot::{Change, Deadlines, Progress, Rewrite, build, verify};
+use kvorum::storage::snapshot::{Change, Deadlines, Progress, Rewrite, build, verify};
 use parking_lot::RwLock;
 
 use super::support::*;

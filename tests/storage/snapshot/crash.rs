@@ -2,7 +2,7 @@
 
 use kvorum::engine::store::{Globals, Store};
 use kvorum::platform::disk::{Disk, Fault, Faulty, Operation};
-use kvorum::raft::snapshot::{Error, Folder, verify};
+use kvorum::storage::snapshot::{Error, Folder, verify};
 use parking_lot::RwLock;
 
 use super::support::*;

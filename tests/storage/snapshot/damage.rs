@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use kvorum::platform::disk::Faulty;
-use kvorum::raft::snapshot::{Error, Folder, Progress, build, verify};
+use kvorum::storage::snapshot::{Error, Folder, Progress, build, verify};
 use parking_lot::RwLock;
 
 use super::support::*;

@@ -6,7 +6,7 @@ use kvorum::engine::store::Store;
 use kvorum::model::limits::{MAX_KEY_BYTES, MAX_VALUE_BYTES};
 use kvorum::model::{Command, Condition, Eviction, Expiry, Settings, SettingsChange, Slot, Timestamp};
 use kvorum::platform::disk::{Disk, Faulty};
-use kvorum::raft::snapshot::{Progress, build, verify};
+use kvorum::storage::snapshot::{Progress, build, verify};
 use parking_lot::RwLock;
 use proptest::prelude::*;
 

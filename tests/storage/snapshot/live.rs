@@ -8,7 +8,7 @@ use std::thread;
 use kvorum::engine::store::Store;
 use kvorum::model::{Command, Slot};
 use kvorum::platform::disk::{Disk, Faulty, File, Lock, LockError, Space};
-use kvorum::raft::snapshot::{Error, Folder, Progress, build, verify};
+use kvorum::storage::snapshot::{Error, Folder, Progress, build, verify};
 use parking_lot::{Mutex, RwLock};
 
 use super::support::*;

@@ -9,7 +9,7 @@ use kvorum::model::{
     Command, Condition, Expiry, Key, Recency, Settings, Slot, Timestamp, Touch, Transaction, Ttl, Version,
 };
 use kvorum::platform::disk::{Disk, Faulty};
-use kvorum::raft::snapshot::{Built, Error, Folder, Meta, Progress, build};
+use kvorum::storage::snapshot::{Built, Error, Folder, Meta, Progress, build};
 use kvorum::storage::wal::LogId;
 use parking_lot::RwLock;
 
