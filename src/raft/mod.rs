@@ -45,6 +45,7 @@ mod snapshots;
 mod status;
 mod time;
 mod types;
+mod upcalls;
 mod write;
 
 pub(crate) use config::TlsFiles;
@@ -58,7 +59,6 @@ pub use options::{Lifetimes, Motive, Options, Pause, Restore, YieldPolicy};
 pub(crate) use options::{UndoWindow, run_long};
 pub use peer::challenge;
 pub(crate) use peer::message;
-pub(crate) use peer::message::{StatsReply, StatsRequest, StatsSample};
 pub use peer::transport::{Connection, Incoming, Transport};
 pub(crate) use peer::{CallError, Link, Rejection};
 pub(crate) use pending::{Liveness, Reply, WriteOptions, gather};
@@ -72,6 +72,7 @@ pub(crate) use snapshots::Base;
 pub(crate) use status::Saves;
 pub use status::Status;
 pub(crate) use status::{Compaction, Figures, LeaderFigures, StoreStatus, Taken};
+pub(crate) use upcalls::{Response, Service};
 
 pub use crate::storage::directory::{OpenError, Retired};
 

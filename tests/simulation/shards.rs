@@ -103,7 +103,7 @@ impl Shards {
         let service = place.get_or_insert_with(|| {
             let gate = Arc::new(Gate::new());
             gate.open(Kv::new(node, Config { quorum_timeout: Duration::MAX, ..Config::default() }, None));
-            tokio::spawn(Arc::clone(&gate).serve_shards(over.clone().cancelled_owned()));
+            tokio::spawn(Arc::clone(&gate).maintain_shard(over.clone().cancelled_owned()));
             (gate, over)
         });
         Some(service.clone())

@@ -7,14 +7,14 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
+use bytes::Bytes;
 use futures_util::StreamExt;
 use futures_util::stream::{self, BoxStream, FuturesUnordered};
 use parking_lot::Mutex;
 use tokio::time::{Duration, Instant, timeout};
 use tonic::{Status, Streaming};
 
-use super::parked;
-use super::shards::{self, ShardHandler};
+use super::{parked, shards};
 use crate::model::{ClockOffset, LogEntry, Slot, Timestamp, Touch, Version, codec};
 use crate::platform::boxed::{boxed, spawn_blocking};
 use crate::platform::telemetry::trace::{Context, Stages};
@@ -24,13 +24,14 @@ use crate::raft::log::sync_wal;
 use crate::raft::membership::{BootstrapState, Members, MissedCalls, overview};
 use crate::raft::peer::message::{
     self, Envelope, Forward, Forwarded, PeerRequest, PeerResponse, ReadAt, StreamedRequest, StreamedResponse,
-    TransactionTrace, bounded_frames, reply_frames, together,
+    Topic, TransactionTrace, bounded_frames, reply_frames, together,
 };
 use crate::raft::peer::{Joiner, Messages, Rejection, SHARD_GROUP};
 use crate::raft::pending::WriteOptions;
 use crate::raft::read::ReadBarrier;
 use crate::raft::replica::LruSample;
 use crate::raft::snapshots::Snapshots;
+use crate::raft::upcalls::Upcalls;
 use crate::raft::write::ForwardedWrite;
 use crate::storage::wal::Wal;
 
@@ -48,7 +49,7 @@ const HUNG_CORE_TIMEOUT: Duration = Duration::from_millis(300);
 pub(crate) struct Dispatcher {
     bootstrap: Arc<BootstrapState>,
     handles: OnceLock<MemberHandles>,
-    pub(crate) shards: OnceLock<ShardHandler>,
+    pub(crate) upcalls: Arc<Upcalls>,
     pub(in crate::raft) missed_calls: MissedCalls,
     refused: Mutex<BTreeMap<&'static str, u64>>,
 }
@@ -62,6 +63,7 @@ pub(crate) struct MemberHandles {
     pub(crate) touches: Arc<LruSample>,
     pub(crate) snapshots: Snapshots,
     pub(crate) wal: Wal,
+    pub(crate) upcalls: Arc<Upcalls>,
     /// Most bytes of entries that are accepted and not on disk yet.
     pub(crate) max_unflushed_bytes: u32,
     /// Whether the last entries were refused because the disk is full.
@@ -75,8 +77,8 @@ pub(crate) struct MemberHandles {
 
 impl Dispatcher {
     pub(crate) fn new(bootstrap: Arc<BootstrapState>) -> Dispatcher {
-        let (handles, shards, missed_calls, refused) = Default::default();
-        Dispatcher { bootstrap, handles, shards, missed_calls, refused }
+        let (handles, upcalls, missed_calls, refused) = Default::default();
+        Dispatcher { bootstrap, handles, upcalls, missed_calls, refused }
     }
 
     /// Starts to answer as a member.
@@ -228,8 +230,8 @@ impl Dispatcher {
         let part = move || StreamedResponse { number, ..StreamedResponse::default() };
         let refused = move |refusal: Rejection, dispatcher: &Dispatcher| dispatcher.reject(number, refusal);
         if let Some(request) = shard {
-            return match self.shards.get() {
-                Some(handler) => shards::answer(number, handler(request)),
+            return match self.upcalls.service().and_then(|service| service.handle_shard(request)) {
+                Some(response) => shards::answer(number, response),
                 None => {
                     stream::iter([refused(self.member().err().unwrap_or(Rejection::Starting), self)]).boxed()
                 }
@@ -301,9 +303,6 @@ impl MemberHandles {
             PeerRequest::OverviewRequest(_) => {
                 PeerResponse::OverviewReply(boxed(self.members.local_overview()).await)
             }
-            PeerRequest::StatsRequest(request) => {
-                PeerResponse::StatsReply(boxed(self.members.local_stats(request)).await)
-            }
             PeerRequest::Subscribers(counts) => {
                 let from = if counts.reporter == 0 { from } else { counts.reporter };
                 let is_accepted = self.barrier.leader.batcher.record_subscribers(from, &counts.into());
@@ -316,17 +315,9 @@ impl MemberHandles {
             PeerRequest::KillScript(_) => PeerResponse::Accepted(message::Accepted {
                 is_accepted: self.barrier.leader.batcher.scripts.kill(),
             }),
-            PeerRequest::Probe(probe) => PeerResponse::Accepted(message::Accepted {
-                is_accepted: match self.members.probe_handler.get() {
-                    Some(handler) => handler(probe).await,
-                    None => false,
-                },
-            }),
-            PeerRequest::ClientsRequest(request) => {
-                PeerResponse::ClientsReply(self.members.clients_handler.get().ok_or(Rejection::Starting)?(
-                    request,
-                ))
-            }
+            PeerRequest::StatsRequest(request) => self.call_service(Topic::Stats, request).await?,
+            PeerRequest::Probe(request) => self.call_service(Topic::Probe, request).await?,
+            PeerRequest::ClientsRequest(request) => self.call_service(Topic::Clients, request).await?,
             PeerRequest::SyncLog(request) => {
                 PeerResponse::Accepted(message::Accepted { is_accepted: self.sync_log(request).await })
             }
@@ -342,6 +333,15 @@ impl MemberHandles {
                 return Err(Rejection::Malformed);
             }
         })
+    }
+
+    async fn call_service(&self, topic: Topic, request: Bytes) -> Result<PeerResponse, Rejection> {
+        match self.upcalls.service().and_then(|service| service.handle_member(topic, request)) {
+            Some(response) => Ok(topic.response(response.await)),
+            // An empty response would mean that the command has run on all clients of this node.
+            None if topic == Topic::Clients => Err(Rejection::Starting),
+            None => Ok(topic.response(Bytes::new())),
+        }
     }
 
     async fn sync_log(&self, request: message::SyncLog) -> bool {

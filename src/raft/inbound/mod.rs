@@ -10,4 +10,3 @@ mod votes;
 
 pub(crate) use dispatcher::{Dispatcher, MemberHandles};
 pub(crate) use server::Listener;
-pub(crate) use shards::ShardHandler;

@@ -6,8 +6,8 @@
 //! members that move.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
-use std::sync::{Arc, OnceLock};
 
 use openraft::async_runtime::WatchReceiver;
 use openraft::error::{ClientWriteError, RaftError};
@@ -25,9 +25,7 @@ use crate::raft::ClusterError;
 use crate::raft::config::FOUNDERS_MAX;
 use crate::raft::consensus::Raft;
 use crate::raft::log::{GroupLog, HardState};
-use crate::raft::peer::message::{
-    ClientsHandler, Join, Joined, PeerRequest, PeerResponse, ProbeHandler, StatsSource,
-};
+use crate::raft::peer::message::{Join, Joined, PeerRequest, PeerResponse};
 use crate::raft::read::{LeaderTracker, Route};
 use crate::raft::replica::{HashComparison, Replica};
 use crate::raft::types::{StoredMembership, TypeConfig};
@@ -102,9 +100,6 @@ pub(crate) struct Members {
     pub(crate) free_disk_bytes: Mutex<Option<u64>>,
     /// The address for Redis clients that each member has announced, this node included.
     pub(super) redis_addresses: Mutex<BTreeMap<u64, String>>,
-    pub(crate) stats_source: OnceLock<StatsSource>,
-    pub(crate) probe_handler: OnceLock<ProbeHandler>,
-    pub(crate) clients_handler: OnceLock<ClientsHandler>,
 }
 
 impl Members {
@@ -136,9 +131,6 @@ impl Members {
             unapplied: Mutex::default(),
             free_disk_bytes: Mutex::default(),
             redis_addresses: Mutex::default(),
-            stats_source: OnceLock::new(),
-            probe_handler: OnceLock::new(),
-            clients_handler: OnceLock::new(),
         }
     }
 

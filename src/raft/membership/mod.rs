@@ -15,7 +15,6 @@ mod notices;
 pub(crate) mod overview;
 mod redis_addresses;
 mod roles;
-mod stats;
 mod stop_grants;
 mod succession;
 mod sync_latency;

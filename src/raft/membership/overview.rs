@@ -256,6 +256,9 @@ impl Members {
 
     /// Waits for a call to a member. Gives it up early if the leader has had no answer from that member for a while.
     pub(crate) async fn unless_absent<T>(&self, node: u64, call: impl Future<Output = T>) -> Option<T> {
+        if node == self.leader.node {
+            return Some(call.await);
+        }
         let is_absent = boxed(async move {
             sleep(ABSENT_MEMBER_TIMEOUT).await;
             let (Cluster { members, .. }, _) = self.cluster().await;

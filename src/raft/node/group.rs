@@ -184,6 +184,7 @@ impl Group {
             touches: Arc::clone(&self.touches),
             snapshots: self.snapshots.clone(),
             wal: self.host.wal.clone(),
+            upcalls: Arc::clone(&self.host.dispatcher.upcalls),
             max_unflushed_bytes: 2 * self.sizer.sizing().replication_bytes(),
             quiet_until: self.quiet_until,
             refuses_entries: Arc::default(),

@@ -4,17 +4,16 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use prost::Message;
 use tokio::time::Instant;
 
 use super::group::Group;
 use super::handle::Node;
 use crate::model::NodeId;
-use crate::raft::inbound::ShardHandler;
+use crate::raft::Service;
+use crate::raft::consensus::outbound::PeerHandle;
 use crate::raft::log::sync_wal;
-use crate::raft::peer::message::{
-    ClientsHandler, ClientsReply, ClientsRequest, PeerRequest, PeerResponse, Probe, ProbeHandler, StatsReply,
-    StatsRequest, StatsSource, SyncLog,
-};
+use crate::raft::peer::message::{PeerRequest, PeerResponse, SyncLog, Topic};
 use crate::raft::peer::{CallError, Link};
 
 /// The calls between this node and other members or shards, beside raft.
@@ -44,51 +43,57 @@ impl Peers<'_> {
         self.group.members.redis_address(node.0)
     }
 
-    /// Sets the handler of other members' probes. Only the first call counts.
-    pub(crate) fn set_probe_handler(self, handler: ProbeHandler) {
-        let _ = self.group.members.probe_handler.set(handler);
+    /// Connects the service to the calls of other nodes. Only the first call counts.
+    pub(crate) fn connect(self, service: Box<dyn Service>) {
+        let upcalls = Arc::clone(&self.group.host.dispatcher.upcalls);
+        upcalls.connect(service);
+        _ = self
+            .group
+            .batcher
+            .scripts
+            .info
+            .set(Arc::new(move |request| upcalls.service()?.script_info(request)));
     }
 
-    /// Sets the handler of other members' requests about clients. Only the first call counts.
-    pub(crate) fn set_clients_handler(self, handler: ClientsHandler) {
-        let _ = self.group.members.clients_handler.set(handler);
-    }
-
-    /// Sends a request about clients to a member.
-    pub(crate) async fn ask_about_clients(
+    /// Calls the service of a member, which may be this node. A long response delays no heartbeat.
+    pub(crate) async fn call<R: Message + Default>(
         self,
         node: u64,
-        request: ClientsRequest,
+        topic: Topic,
+        request: &impl Message,
         timeout: Duration,
-    ) -> Result<ClientsReply, CallError> {
+    ) -> Option<R> {
+        let request = request.encode_to_vec().into();
+        let response = if node == self.group.leader.node {
+            self.group.host.dispatcher.upcalls.service()?.handle_member(topic, request)?.await
+        } else {
+            topic.bytes_of(self.handle(node)?.call(topic.request(request), timeout).await.ok()?)?
+        };
+        R::decode(response).ok()
+    }
+
+    /// As [`Peers::call`], for frequent and short calls to another member. They share the stream of the heartbeats.
+    pub(crate) async fn ask<R: Message + Default>(
+        self,
+        node: u64,
+        topic: Topic,
+        request: &impl Message,
+        timeout: Duration,
+    ) -> Option<R> {
+        let request = topic.request(request.encode_to_vec().into());
+        R::decode(topic.bytes_of(self.handle(node)?.ask(request, timeout).await.ok()?)?).ok()
+    }
+
+    fn handle(self, node: u64) -> Option<PeerHandle> {
         let leader = &self.group.leader;
         // A follower's roster learns of a new member only within a second.
         let from_membership = || leader.roster.handle_to(node, leader.membership().get_node(&node)?);
-        let peer = leader.roster.handle(node).or_else(from_membership);
-        let peer = peer.ok_or_else(|| CallError::Unsent("no such member".into()))?;
-        // A long list of clients stays off the stream that carries heartbeats.
-        let response = match request.invalidations {
-            Some(_) => peer.ask(PeerRequest::ClientsRequest(request), timeout).await?,
-            None => peer.call(PeerRequest::ClientsRequest(request), timeout).await?,
-        };
-        match response {
-            PeerResponse::ClientsReply(reply) => Ok(reply),
-            _ => Err(CallError::Lost("unknown reply".into())),
-        }
+        leader.roster.handle(node).or_else(from_membership)
     }
 
     /// Waits for a call to a member. `None` if it is given up early, because the member is known to be absent.
     pub(crate) async fn unless_absent<T>(self, node: u64, call: impl Future<Output = T>) -> Option<T> {
         self.group.members.unless_absent(node, call).await
-    }
-
-    /// Sends a probe to the handler of a member. `None` if the member does not respond.
-    pub(crate) async fn probe(self, node: u64, probe: Probe, timeout: Duration) -> Option<bool> {
-        let peer = self.group.leader.roster.handle(node)?;
-        match self.unless_absent(node, peer.call(PeerRequest::Probe(probe), timeout)).await? {
-            Ok(PeerResponse::Accepted(reply)) => Some(reply.is_accepted),
-            _ => None,
-        }
     }
 
     /// Makes a member sync the entries in its log. Returns whether it has done so in time.
@@ -100,20 +105,6 @@ impl Peers<'_> {
         let timeout = deadline.saturating_duration_since(Instant::now());
         let response = handle.call(PeerRequest::SyncLog(SyncLog::default()), timeout).await;
         matches!(response, Ok(PeerResponse::Accepted(reply)) if reply.is_accepted)
-    }
-
-    /// Sets the source of this node's stats. Only the first call counts.
-    pub(crate) fn set_stats_source(self, source: StatsSource) {
-        let _ = self.group.members.stats_source.set(source);
-    }
-
-    /// The stats of all members, or of `only`. The reply of a member that does not respond is empty.
-    pub(crate) async fn member_stats(
-        self,
-        request: StatsRequest,
-        only: Option<NodeId>,
-    ) -> Vec<(NodeId, StatsReply)> {
-        self.group.members.stats(request, only).await
     }
 
     /// Shows in the status of the cluster why this member has not applied its files, or ends that.
@@ -154,10 +145,5 @@ impl Peers<'_> {
     /// Connections to a node of another shard, with the secret and the certificates of peers.
     pub(crate) fn shard_link(self, address: &str) -> Result<Link, CallError> {
         self.group.leader.roster.link_to(address)
-    }
-
-    /// Starts to answer other shards. Only the first call counts.
-    pub(crate) fn answer_shards(self, handler: ShardHandler) {
-        let _ = self.group.host.dispatcher.shards.set(handler);
     }
 }

@@ -6,7 +6,7 @@ use tokio::time::{Duration, Instant};
 
 use super::group::Group;
 use super::handle::Node;
-use crate::engine::commands::{InfoSource, ScriptConfig, ScriptLimits, ScriptStops, Tap};
+use crate::engine::commands::{ScriptConfig, ScriptLimits, ScriptStops, Tap};
 use crate::engine::store::Registry;
 use crate::model::Parameter;
 use crate::raft::peer::message::{KillScript, PeerRequest, PeerResponse, Subscribers};
@@ -58,11 +58,6 @@ impl<'a> Scripts<'a> {
     /// The limits that a script gets if this node leads.
     pub(crate) fn limits(self) -> ScriptLimits {
         self.config().with_millis(self.group.replica.readings.parameter(Parameter::ScriptMillis))
-    }
-
-    /// Sets the source of INFO for scripts. Only the first call counts.
-    pub(crate) fn set_info_source(self, source: InfoSource) {
-        _ = self.group.batcher.scripts.info.set(source);
     }
 
     pub(crate) fn stops(self) -> &'a ScriptStops {

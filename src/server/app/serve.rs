@@ -137,7 +137,6 @@ async fn run(loaded: Loaded, reread: Reread, setup: &Setup, raft: Handle) -> Res
     tasks.spawn("memory", MemorySampler::start(&gate, node, setup).run(tasks.stopped()));
     let user = kv.door().must_log_in.then_some(config.auth.admin_name.as_str());
     gate.open(kv);
-    gate.share_stats();
     if let Some(port) = cluster_port {
         let peer = config.peer.advertise.clone().or(config.peer.listen.map(|listen| listen.to_string()));
         tasks.spawn("resp-cluster", port.serve(peer, tasks.stopped(), config.shutdown.deadline));
@@ -224,7 +223,7 @@ fn start_background_work(opened: &Opened, gate: &Arc<Gate>, tasks: &Tasks) {
         tasks.spawn("backups", Arc::clone(gate).back_up(schedule, tasks.stopped()));
     }
     tasks.spawn("pops", Arc::clone(gate).settle_pops(tasks.stopped()));
-    tasks.spawn("shards", Arc::clone(gate).serve_shards(tasks.stopped()));
+    tasks.spawn("shards", Arc::clone(gate).maintain_shard(tasks.stopped()));
 }
 
 /// Starts to export telemetry, if the configuration asks for it.

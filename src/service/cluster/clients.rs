@@ -7,7 +7,7 @@ use tokio::time::Duration;
 
 use super::members::Members;
 use crate::platform::boxed::boxed;
-use crate::raft::message::{ClientsReply, ClientsRequest};
+use crate::raft::message::{ClientsReply, ClientsRequest, Topic};
 
 const TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -22,7 +22,12 @@ impl Members {
         node: u64,
         request: ClientsRequest,
     ) -> Result<ClientsReply, NoReply> {
-        self.node.peers().ask_about_clients(node, request, TIMEOUT).await.map_err(|_| NoReply(node))
+        let peers = self.node.peers();
+        let reply = match request.invalidations {
+            Some(_) => peers.ask(node, Topic::Clients, &request, TIMEOUT).await,
+            None => peers.call(node, Topic::Clients, &request, TIMEOUT).await,
+        };
+        reply.ok_or(NoReply(node))
     }
 
     /// The replies of the other members, in the order of their ids. A request for a `wanted` number of clients ends once

@@ -14,6 +14,5 @@ pub(crate) use clients::NoReply;
 pub(crate) use condition::{MemberState, Quorum};
 pub(crate) use eviction::{EvictionAdmin, EvictionView};
 pub(crate) use members::{ClusterView, Members};
-pub(crate) use probes::Probes;
 pub(crate) use settings::{ClusterSettings, FollowedFile};
 pub(crate) use shards::Resharding;

@@ -6,16 +6,14 @@
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
-use std::sync::Arc;
 
-use futures_util::FutureExt;
 use parking_lot::Mutex;
 use tokio::time::{Duration, Instant, sleep};
 
 use crate::model::NodeId;
 use crate::platform::boxed::join_all;
 use crate::raft::Node;
-use crate::raft::message::Probe;
+use crate::raft::message::{Accepted, Probe, Topic};
 
 /// Probes of one client are at most this far apart. GLIDE gives its whole start at least 750 ms.
 const WINDOW: Duration = Duration::from_millis(250);
@@ -33,17 +31,6 @@ const MAX_ADDRESSES: usize = 4_096;
 pub(crate) struct Probes(Mutex<BTreeMap<String, Instant>>);
 
 impl Probes {
-    /// Starts to respond to the other members.
-    pub(crate) fn start(node: &Node) -> Arc<Probes> {
-        let probes = Arc::<Probes>::default();
-        let shared = Arc::clone(&probes);
-        node.peers().set_probe_handler(Box::new(move |probe| {
-            let probes = Arc::clone(&shared);
-            async move { probes.wait_for(&probe.address).await }.boxed()
-        }));
-        probes
-    }
-
     fn add(&self, address: &str, now: Instant) {
         let mut all = self.0.lock();
         all.retain(|_, at| now.duration_since(*at) < WINDOW);
@@ -53,7 +40,7 @@ impl Probes {
     }
 
     /// Whether this node has a recent probe from the address, or gets one soon.
-    async fn wait_for(&self, address: &str) -> bool {
+    pub(crate) async fn wait_for(&self, address: &str) -> bool {
         let asked = Instant::now();
         loop {
             if self.0.lock().get(address).is_some_and(|at| asked.duration_since(*at) < WINDOW) {
@@ -75,8 +62,14 @@ impl Probes {
         let leader = node.contact().leader().filter(|leader| *leader != own)?;
         let others: Vec<u64> =
             node.peer_addresses().into_iter().map(|(id, _)| id).filter(|id| *id != own).collect();
-        let ask = |member: &u64| node.peers().probe(*member, Probe { address: address.clone() }, TIMEOUT);
-        let replies = join_all(others.iter().map(ask)).await;
+        let peers = node.peers();
+        let probe = &Probe { address };
+        let ask = |member: u64| async move {
+            let reply: Accepted =
+                peers.unless_absent(member, peers.call(member, Topic::Probe, probe, TIMEOUT)).await??;
+            Some(reply.is_accepted)
+        };
+        let replies = join_all(others.iter().copied().map(ask)).await;
         let is_at_leader =
             others.iter().zip(&replies).any(|(node, reply)| *node == leader && *reply == Some(true));
         (is_at_leader && !replies.contains(&Some(false))).then_some(NodeId(leader))

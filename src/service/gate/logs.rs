@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use super::phase::Gate;
 use super::stats::{ClusterStats, StatsScope};
 use crate::model::{Principal, Timestamp};
-use crate::raft::StatsRequest;
+use crate::raft::message::StatsRequest;
 use crate::service::error::Error;
 use crate::service::stats::LOG_PAGE_ENTRIES;
 

@@ -9,6 +9,7 @@ mod shards;
 mod startup;
 mod stats;
 mod tasks;
+mod upcalls;
 
 pub(crate) use bodies::{Bodies, Chunk, TooSlow};
 pub use phase::Gate;

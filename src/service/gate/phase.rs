@@ -10,7 +10,6 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::sessions::RedisSessions;
-use crate::engine::commands::InfoSource;
 use crate::model::{NodeId, Timestamp};
 use crate::platform::boxed::boxed;
 use crate::platform::telemetry::metrics::{
@@ -55,7 +54,6 @@ pub struct Gate {
     login_memory: MemoryBudget,
     pub(super) traffic: Mutex<Vec<Arc<Traffic>>>,
     certificates: Mutex<Vec<(&'static str, ReadExpiry)>>,
-    info: OnceLock<InfoSource>,
     sessions: OnceLock<Weak<dyn RedisSessions>>,
     pub(super) client_options: Mutex<ClientOptions>,
     /// The memory that a raised limit for subscribers may take beside the budget of clients.
@@ -97,7 +95,6 @@ impl Gate {
             login_memory: MemoryBudget::of_logins(),
             traffic: Mutex::default(),
             certificates: Mutex::default(),
-            info: OnceLock::new(),
             sessions: OnceLock::new(),
             client_options: Mutex::default(),
             backlog_bytes: AtomicU64::new(0),
@@ -167,11 +164,6 @@ impl Gate {
         }
     }
 
-    /// Sets the source of INFO for scripts. Call this once, before [`Gate::open`].
-    pub(crate) fn set_info_source(&self, source: InfoSource) {
-        _ = self.info.set(source);
-    }
-
     /// Call this once. The reference is weak, because the sessions hold the gate.
     pub(crate) fn set_redis_sessions(&self, sessions: Weak<dyn RedisSessions>) {
         _ = self.sessions.set(sessions);
@@ -184,16 +176,8 @@ impl Gate {
             .ok_or(Error::Unavailable("this server runs no Redis sessions"))
     }
 
-    /// Lets requests through to `kv`. Only the first call counts.
-    pub fn open(&self, kv: Kv) {
-        if let Some(source) = self.info.get() {
-            kv.node.scripts().set_info_source(Arc::clone(source));
-        }
-        let sessions = self.sessions.get().cloned();
-        kv.node.peers().set_clients_handler(Box::new(move |request| {
-            let sessions = sessions.as_ref().and_then(Weak::upgrade);
-            sessions.map(|sessions| sessions.answer_member(request)).unwrap_or_default()
-        }));
+    /// The last step of [`Gate::open`].
+    pub(super) fn set_kv(&self, kv: Kv) {
         kv.subscriptions.hub.set_output_limits(self.client_options.lock().output);
         kv.subscriptions.hub.set_room(self.backlog_bytes.load(Ordering::Relaxed));
         let _ = self.kv.set(kv);

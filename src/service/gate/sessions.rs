@@ -4,7 +4,7 @@ use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use futures_util::stream::BoxStream;
 
-use crate::engine::commands::Requests;
+use crate::engine::commands::{Request, Requests};
 use crate::model::Database;
 use crate::raft::Consistency;
 use crate::raft::message::{ClientsReply, ClientsRequest};
@@ -40,4 +40,7 @@ pub(crate) trait RedisSessions: Send + Sync {
 
     /// Responds to another member's request about the sessions of this node.
     fn answer_member(&self, request: ClientsRequest) -> ClientsReply;
+
+    /// The text of INFO for a script.
+    fn script_info(&self, request: &Request<'_>) -> Option<String>;
 }

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::FutureExt;
-use tokio::runtime::Handle;
 use tokio::time::Instant;
 
 use super::phase::Gate;
@@ -27,20 +26,7 @@ use crate::service::shards::{MALFORMED, consistency_of, encode_error};
 const MAX_REQUEST_TIME: Duration = Duration::from_secs(3 * 3_600);
 
 impl Gate {
-    /// Starts to answer other shards on the current runtime.
-    pub(crate) fn answer_shards(self: &Arc<Gate>) {
-        let Ok(kv) = self.kv() else { return };
-        // Weak, because the gate owns the node.
-        let (gate, runtime) = (Arc::downgrade(self), Handle::current());
-        kv.node.peers().answer_shards(Box::new(move |request| {
-            let gate = gate.upgrade();
-            let response = runtime.spawn(async move { Some(gate?.respond(request).await.ok()?.to_bytes()) });
-            // A response without a reply leaves the outcome unknown.
-            response.map(|response| response.ok().flatten().unwrap_or_default()).boxed()
-        }));
-    }
-
-    async fn respond(&self, request: Bytes) -> Result<ShardResponse, Error> {
+    pub(super) async fn respond(&self, request: Bytes) -> Result<ShardResponse, Error> {
         let kv = self.kv()?;
         let request = ShardRequest::from_bytes(request).unwrap_or_default();
         let (catalog, cluster) = (u128::from(request.catalog), u128::from(request.cluster));

@@ -4,23 +4,24 @@
 //! number of keys or of evictions, must count once in each shard.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::FutureExt;
 use tokio::time::Instant;
 
 use super::phase::Gate;
 use crate::model::{NodeId, Principal, Shard, ShardId, Timestamp};
 use crate::platform::boxed::join_all;
-use crate::raft::message::{CompactionRequest, HistoryEntry, ShardCall, ShardStats};
-use crate::raft::{StatsReply, StatsRequest, StatsSample};
+use crate::raft::message::{CompactionRequest, HistoryEntry, ShardCall, ShardStats, Topic};
+use crate::raft::message::{StatsReply, StatsRequest, StatsSample};
 use crate::service::context::{Context, Requester};
 use crate::service::error::Error;
 use crate::service::kv::Kv;
 use crate::service::shards::reply_of;
 use crate::service::stats::{MAX_POINTS, NO_HISTORY, Percentiles, Point, growth};
 use crate::storage::history::{Durations, FIGURES, Sample};
+
+/// A page waits this long for the stats of a member that has just begun to hang.
+const MEMBER_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The counters of clients' requests.
 const SUMMED: [&str; 6] = ["gets", "sets", "deletes", "others", "hits", "misses"];
@@ -162,17 +163,6 @@ impl ClusterStats {
 }
 
 impl Gate {
-    /// Starts to serve this node's stats to the members. Call this once, after [`Gate::open`].
-    pub(crate) fn share_stats(self: &Arc<Gate>) {
-        let Ok(kv) = self.kv() else { return };
-        // Weak, because the gate owns the node.
-        let gate = Arc::downgrade(self);
-        kv.node.peers().set_stats_source(Box::new(move |request| {
-            let gate = gate.upgrade();
-            async move { gate?.local_stats(request).await.ok() }.map(Option::unwrap_or_default).boxed()
-        }));
-    }
-
     /// The stats of the members in `scope`: their current samples, and one per step of the last `span_s` seconds.
     pub(crate) async fn cluster_stats(
         &self,
@@ -238,7 +228,7 @@ impl Gate {
         errors
     }
 
-    async fn local_stats(&self, request: StatsRequest) -> Result<StatsReply, Error> {
+    pub(super) async fn local_stats(&self, request: StatsRequest) -> Result<StatsReply, Error> {
         let errors_by_code = self.errors_by_code();
         let current = self.measure()?;
         let mut stored = Vec::new();
@@ -270,10 +260,20 @@ impl Gate {
 }
 
 impl Kv {
-    /// The stats of all members of this shard, or of `only`.
+    /// The stats of all members of this shard, or of `only`. The reply of a member that does not respond is empty.
     pub(crate) async fn shard_stats(&self, request: StatsRequest, only: Option<NodeId>) -> ShardStats {
-        let members = self.node.peers().member_stats(request, only).await;
-        let members = members.into_iter().map(|(node, reply)| (node.0, reply)).collect();
+        let nodes = match only {
+            Some(node) => vec![node.0],
+            None => self.node.peer_addresses().into_iter().map(|(node, _)| node).collect(),
+        };
+        let peers = self.node.peers();
+        let request = &request;
+        let replies = nodes.into_iter().map(|node| async move {
+            let reply =
+                peers.unless_absent(node, peers.call(node, Topic::Stats, request, MEMBER_TIMEOUT)).await;
+            (node, reply.flatten().unwrap_or_default())
+        });
+        let members = join_all(replies).await.into_iter().collect();
         ShardStats { members, expiring: self.node.store_status().expiring }
     }
 

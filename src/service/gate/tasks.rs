@@ -11,25 +11,21 @@ use crate::service::error::Error;
 use crate::service::watch::{Watch, Watcher};
 
 impl Gate {
-    /// Answers other shards and does the background work of a shard, until `stopped`. Call it once, after
-    /// [`Gate::open`].
-    pub fn serve_shards(self: Arc<Gate>, stopped: impl Future<Output = ()>) -> impl Future<Output = ()> {
-        self.answer_shards();
-        async move {
-            let work = async {
-                if let Ok(kv) = self.kv() {
-                    kv.shards.sharded().await;
-                    boxed(async {
-                        tokio::join!(kv.resharding.moves.run(), kv.subscriptions.hub.follow_shards(&kv.node))
-                    })
-                    .await;
-                }
-                pending().await
-            };
-            tokio::select! {
-                () = work => {}
-                () = stopped => {}
+    /// Does the background work of a shard until `stopped`. Call it once, after [`Gate::open`].
+    pub async fn maintain_shard(self: Arc<Gate>, stopped: impl Future<Output = ()>) {
+        let work = async {
+            if let Ok(kv) = self.kv() {
+                kv.shards.sharded().await;
+                boxed(async {
+                    tokio::join!(kv.resharding.moves.run(), kv.subscriptions.hub.follow_shards(&kv.node))
+                })
+                .await;
             }
+            pending().await
+        };
+        tokio::select! {
+            () = work => {}
+            () = stopped => {}
         }
     }
 

@@ -9,7 +9,7 @@ use crate::service::access::{AuditTrail, Authorizer};
 use crate::service::accounts::Accounts;
 use crate::service::backup::Backups;
 use crate::service::blocking::{BlockedClients, Patrol};
-use crate::service::cluster::{ClusterSettings, EvictionAdmin, Members, Probes, Resharding};
+use crate::service::cluster::{ClusterSettings, EvictionAdmin, Members, Resharding};
 use crate::service::config::Config;
 use crate::service::execute::{Executor, LongReads};
 use crate::service::failover::Failover;
@@ -72,7 +72,7 @@ impl Kv {
                 access: keys.access.clone(),
                 audit: keys.audit.clone(),
                 shards: keys.shards.clone(),
-                probes: Probes::start(&node),
+                probes: Arc::default(),
             },
             settings: ClusterSettings {
                 node: node.clone(),

@@ -11,7 +11,7 @@ use super::loopback::Loopback;
 use crate::api::resp::control;
 use crate::api::resp::execute::{Allowed, Input, Outlet, ReplyBuffer, Sink, execute};
 use crate::api::resp::session::{Session, receive_invalidations};
-use crate::engine::commands::{Output, Requests, Tokens, error_code};
+use crate::engine::commands::{Output, Request, Requests, Tokens, error_code};
 use crate::model::Database;
 use crate::service::{
     ClientsReply, ClientsRequest, Convert, Push, PushKind, RedisSessions, Requester, SessionCommands, Share,
@@ -70,6 +70,10 @@ impl RedisSessions for Loopback {
             Some(invalidations) => receive_invalidations(&self.shared().clients, invalidations),
             None => control::answer_member(self.shared(), &request.command).unwrap_or_default(),
         }
+    }
+
+    fn script_info(&self, request: &Request<'_>) -> Option<String> {
+        control::info_for_script(self.shared(), request)
     }
 }
 

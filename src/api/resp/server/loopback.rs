@@ -7,9 +7,7 @@ use std::sync::{Arc, OnceLock};
 use super::cluster_port::ClusterPort;
 use super::connection::Connection;
 use super::protocol::Resp;
-use crate::api::resp::control;
 use crate::api::resp::session::{Session, Shared, Usage};
-use crate::engine::commands::Request;
 use crate::model::{Database, Principal};
 use crate::platform::net::{Protocol, Stopping, Stream, Watch};
 use crate::service::{Gate, Requester};
@@ -31,12 +29,7 @@ impl Loopback {
 
     /// Lets scripts call INFO and HTTP requests have sessions, for as long as this lives.
     pub(crate) fn register(self: &Arc<Loopback>) {
-        // Weak, because this holds the gate.
-        let loopback = Arc::downgrade(self);
-        self.gate.set_redis_sessions(loopback.clone());
-        self.gate.set_info_source(Arc::new(move |request: &Request<'_>| {
-            control::info_for_script(loopback.upgrade()?.shared(), request)
-        }));
+        self.gate.set_redis_sessions(Arc::downgrade(self) as _);
     }
 
     pub(super) fn shared(&self) -> &Arc<Shared> {

@@ -1,9 +1,6 @@
-//! Messages about the Redis clients of another member. Raft only carries them.
+//! Messages about the Redis clients of another member.
 
 use bytes::Bytes;
-
-/// Produces this node's response to a [`ClientsRequest`].
-pub(crate) type ClientsHandler = Box<dyn Fn(ClientsRequest) -> ClientsReply + Send + Sync>;
 
 /// A command on the clients of a member, or invalidations for one of them.
 #[derive(Clone, PartialEq, prost::Message)]
@@ -43,4 +40,11 @@ pub(crate) struct ClientsReply {
     /// Their lines of CLIENT LIST.
     #[prost(string, tag = "2")]
     pub(crate) lines: String,
+}
+
+/// Asks whether a client at this IP address is asking the member for its role.
+#[derive(Clone, PartialEq, prost::Message)]
+pub(crate) struct Probe {
+    #[prost(string, tag = "1")]
+    pub(crate) address: String,
 }

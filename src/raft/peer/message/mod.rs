@@ -29,6 +29,7 @@ mod replies;
 mod shard;
 mod stats;
 mod tags;
+mod topic;
 mod work;
 
 pub(crate) use backup::*;
@@ -44,6 +45,7 @@ pub(crate) use replies::*;
 pub(crate) use shard::*;
 pub(crate) use stats::*;
 pub(crate) use tags::{TagsMessage, decode_reads, encode_reads};
+pub(crate) use topic::Topic;
 pub(crate) use work::*;
 
 #[cfg(test)]

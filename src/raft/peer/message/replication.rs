@@ -2,9 +2,7 @@
 //! that carry all messages.
 
 use bytes::Bytes;
-use futures_util::future::BoxFuture;
 
-use super::clients::{ClientsReply, ClientsRequest};
 use super::envelope::Id;
 use super::forward::{Forward, Forwarded};
 use super::leader::{Accepted, KillScript, LeaseGrant, LeaseRequest, Subscribers, Unparked};
@@ -12,7 +10,6 @@ use super::membership::{
     AdminReply, AdminRequest, Diverged, Hello, HelloReply, Invite, Join, Joined, MembershipQuery,
     MembershipReply, OverviewReply, OverviewRequest, Promise, Promised,
 };
-use super::stats::{StatsReply, StatsRequest};
 use super::tags::FenceMessage;
 
 /// A position in the log.
@@ -325,13 +322,6 @@ pub(crate) struct Notes {
     pub(crate) fence: Option<FenceMessage>,
 }
 
-/// Asks whether a client at this IP address is asking the member for its role.
-#[derive(Clone, PartialEq, prost::Message)]
-pub(crate) struct Probe {
-    #[prost(string, tag = "1")]
-    pub(crate) address: String,
-}
-
 /// An empty reply.
 #[derive(Clone, PartialEq, prost::Message)]
 pub(crate) struct Received {}
@@ -346,7 +336,7 @@ pub(crate) struct Request {
     pub(crate) body: Option<PeerRequest>,
 }
 
-/// The content of a [`Request`].
+/// The content of a [`Request`]. Plain bytes are a message of the service: see [`Topic`](super::Topic).
 #[derive(Clone, PartialEq, prost::Oneof)]
 pub(crate) enum PeerRequest {
     #[prost(message, tag = "1")]
@@ -379,21 +369,21 @@ pub(crate) enum PeerRequest {
     OverviewRequest(OverviewRequest),
     #[prost(message, tag = "15")]
     Diverged(Diverged),
-    #[prost(message, tag = "16")]
-    StatsRequest(StatsRequest),
+    #[prost(bytes = "bytes", tag = "16")]
+    StatsRequest(Bytes),
     #[prost(message, tag = "17")]
     Subscribers(Subscribers),
     #[prost(message, tag = "18")]
     KillScript(KillScript),
-    #[prost(message, tag = "25")]
-    Probe(Probe),
+    #[prost(bytes = "bytes", tag = "25")]
+    Probe(Bytes),
     #[prost(message, tag = "26")]
     LeaseRequest(LeaseRequest),
     /// Syncs the entries in the log.
     #[prost(message, tag = "27")]
     SyncLog(SyncLog),
-    #[prost(message, tag = "28")]
-    ClientsRequest(ClientsRequest),
+    #[prost(bytes = "bytes", tag = "28")]
+    ClientsRequest(Bytes),
     #[prost(message, tag = "29")]
     Unparked(Unparked),
 }
@@ -432,14 +422,14 @@ pub(crate) enum PeerResponse {
     AdminReply(AdminReply),
     #[prost(message, tag = "12")]
     OverviewReply(OverviewReply),
-    #[prost(message, tag = "13")]
-    StatsReply(StatsReply),
+    #[prost(bytes = "bytes", tag = "13")]
+    StatsReply(Bytes),
     #[prost(message, tag = "14")]
     Accepted(Accepted),
     #[prost(message, tag = "15")]
     LeaseGrant(LeaseGrant),
-    #[prost(message, tag = "16")]
-    ClientsReply(ClientsReply),
+    #[prost(bytes = "bytes", tag = "16")]
+    ClientsReply(Bytes),
 }
 
 /// A request on a stream of many. It has either `request` or `forward`.
@@ -510,6 +500,3 @@ pub(crate) struct Installed {
     #[prost(message, required, tag = "1")]
     pub(crate) vote: Vote,
 }
-
-/// Responds to a [`Probe`]. Its meaning is up to the service.
-pub(crate) type ProbeHandler = Box<dyn Fn(Probe) -> BoxFuture<'static, bool> + Send + Sync>;

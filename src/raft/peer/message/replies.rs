@@ -5,9 +5,27 @@ use prost::Message;
 
 use super::batch::RepliesMessage;
 use super::forward::{Forwarded, MAX_FRAME_BYTES, frames};
-use super::work::ExecuteReply;
 use crate::engine::commands::Replies;
 use crate::raft::WriteError;
+
+/// The replies to a batch, in a response to another shard and in a log entry.
+#[derive(Clone, PartialEq, Message)]
+pub(crate) struct ExecuteReply {
+    #[prost(message, required, tag = "1")]
+    replies: RepliesMessage,
+    #[prost(bytes = "bytes", tag = "2")]
+    bytes: Bytes,
+}
+
+impl ExecuteReply {
+    pub(crate) fn encode(replies: Replies) -> ExecuteReply {
+        ExecuteReply { replies: RepliesMessage::encode(&replies), bytes: replies.bytes }
+    }
+
+    pub(crate) fn decode(self) -> Option<Replies> {
+        self.replies.decode(self.bytes)
+    }
+}
 
 /// Splits the result of a batch into frames. The last one describes the replies.
 pub(crate) fn reply_frames(transaction: u32, result: Result<Replies, WriteError>) -> Vec<Forwarded> {

@@ -12,10 +12,10 @@ use super::backup::{BackupRequest, HeldBackup};
 use super::batch::CrossingMessage;
 use super::envelope::Id;
 use super::leader::Subscribers;
+use super::replies::ExecuteReply;
 use super::stats::{ShardStats, StatsRequest};
 use super::work::{
-    ExecuteReply, ExecuteRequest, KeyMessage, ListReply, ListRequest, OrderedReply, OrderedRequest,
-    ReplyMessage, Work,
+    ExecuteRequest, KeyMessage, ListReply, ListRequest, OrderedReply, OrderedRequest, ReplyMessage, Work,
 };
 use crate::model::{History, Policy, Position, Stamp, StoreLimits, Tag};
 

@@ -4,11 +4,6 @@
 
 use std::collections::BTreeMap;
 
-use futures_util::future::BoxFuture;
-
-/// Produces this node's response to a [`StatsRequest`].
-pub(crate) type StatsSource = Box<dyn Fn(StatsRequest) -> BoxFuture<'static, StatsReply> + Send + Sync>;
-
 /// Asks for the current sample, and for one stored sample per step.
 #[derive(Clone, PartialEq, Eq, prost::Message)]
 pub(crate) struct StatsRequest {

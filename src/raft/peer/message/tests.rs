@@ -31,14 +31,44 @@ fn round_trip<M: Message + Default + Debug>(bytes: &[u8]) -> Option<(String, Str
     M::decode(bytes).ok().map(|message| (format!("{message:?}"), encoded(&message)))
 }
 
+fn round_trip_request(bytes: &[u8]) -> Option<(String, String)> {
+    match Request::decode(bytes).ok()?.body {
+        Some(PeerRequest::StatsRequest(inner)) => round_trip_nested::<Request, StatsRequest>(bytes, &inner),
+        Some(PeerRequest::Probe(inner)) => round_trip_nested::<Request, Probe>(bytes, &inner),
+        Some(PeerRequest::ClientsRequest(inner)) => {
+            round_trip_nested::<Request, ClientsRequest>(bytes, &inner)
+        }
+        _ => round_trip::<Request>(bytes),
+    }
+}
+
+fn round_trip_response(bytes: &[u8]) -> Option<(String, String)> {
+    match Response::decode(bytes).ok()?.body {
+        Some(PeerResponse::StatsReply(inner)) => round_trip_nested::<Response, StatsReply>(bytes, &inner),
+        Some(PeerResponse::ClientsReply(inner)) => round_trip_nested::<Response, ClientsReply>(bytes, &inner),
+        _ => round_trip::<Response>(bytes),
+    }
+}
+
+/// As [`round_trip`], for a call that carries the bytes of a message of the service. The text shows that message.
+fn round_trip_nested<Outer, Inner>(bytes: &[u8], inner: &Bytes) -> Option<(String, String)>
+where
+    Outer: Message + Default + Debug,
+    Inner: Message + Default + Debug,
+{
+    let (text, again) = round_trip::<Outer>(bytes)?;
+    let (inner_text, inner_again) = round_trip::<Inner>(inner)?;
+    (inner_again == hex::encode(inner)).then(|| (text.replace(&format!("{inner:?}"), &inner_text), again))
+}
+
 fn is_kept(line: &str) -> bool {
     let (name, rest) = line.split_once(' ').expect("a message");
     let (bytes, field) = rest.split_once(' ').expect("its bytes");
     let round_trip = match name {
         "Envelope" => round_trip::<Envelope>,
         "Opened" => round_trip::<Opened>,
-        "Request" => round_trip::<Request>,
-        "Response" => round_trip::<Response>,
+        "Request" => round_trip_request,
+        "Response" => round_trip_response,
         "StreamedRequest" => round_trip::<StreamedRequest>,
         "StreamedResponse" => round_trip::<StreamedResponse>,
         "SnapshotChunk" => round_trip::<SnapshotChunk>,

@@ -4,9 +4,9 @@
 use bytes::Bytes;
 use prost::Message;
 
-use super::batch::{AbsenceMessage, BatchMessage, RepliesMessage};
+use super::batch::{AbsenceMessage, BatchMessage};
 use super::forward::{Forwarded, ItemMessage, Parts, ReadAt, frames};
-use crate::engine::commands::{Batch, Replies};
+use crate::engine::commands::Batch;
 use crate::engine::store::KeyScan;
 use crate::model::limits::MAX_SCAN_ITEMS;
 use crate::model::{
@@ -113,14 +113,6 @@ pub(crate) struct ExecuteRequest {
     batch: BatchMessage,
     #[prost(bool, tag = "3")]
     pub(crate) may_write: bool,
-}
-
-#[derive(Clone, PartialEq, Message)]
-pub(crate) struct ExecuteReply {
-    #[prost(message, required, tag = "1")]
-    replies: RepliesMessage,
-    #[prost(bytes = "bytes", tag = "2")]
-    bytes: Bytes,
 }
 
 impl Work {
@@ -255,15 +247,5 @@ impl ExecuteRequest {
 
     pub(crate) fn decode(self) -> Option<Batch> {
         self.batch.decode(self.work.decode()?.0)
-    }
-}
-
-impl ExecuteReply {
-    pub(crate) fn encode(replies: Replies) -> ExecuteReply {
-        ExecuteReply { replies: RepliesMessage::encode(&replies), bytes: replies.bytes }
-    }
-
-    pub(crate) fn decode(self) -> Option<Replies> {
-        self.replies.decode(self.bytes)
     }
 }
