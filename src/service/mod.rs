@@ -36,6 +36,7 @@ mod keys;
 mod kv;
 mod logins;
 mod memory;
+pub(crate) mod message;
 mod moves;
 mod pubsub;
 mod redis_process;
@@ -89,13 +90,12 @@ pub(crate) use watch::{Changes, Event, EventStream, Update, Watch, WatchKeys, Wa
 pub(crate) use watchers::WatchConfig;
 
 pub(crate) use crate::engine::commands::{ScriptConfig, integer};
-pub(crate) use crate::engine::store::cost as entry_bytes;
-pub(crate) use crate::engine::store::{ClassStats, Collection, Fault, KeyScan, Stream};
+pub(crate) use crate::engine::store::{ClassStats, Collection, Fault, KeyScan, Stream, cost as entry_bytes};
 pub use crate::model::code::Code;
 pub use crate::raft::Consistency;
-pub(crate) use crate::raft::message::{ClientsReply, ClientsRequest, HistoryEntry, Invalidations};
 pub(crate) use crate::raft::{
     Base, Cluster, Compaction, Gone, Latencies, Latency, Liveness, MemberStatus, Status, StoreStatus, Taken,
 };
 pub(crate) use crate::storage::history::{Audit, Slow, SlowDetails};
 pub(crate) use accounts::AdminPassword;
+pub(crate) use message::{ClientsReply, ClientsRequest, HistoryEntry, Invalidations};

@@ -19,7 +19,6 @@ use crate::api::http;
 use crate::model::Level;
 use crate::model::member;
 use crate::model::sizing::MIN_CONTAINER_BYTES;
-use crate::raft;
 use crate::storage::bucket::Location;
 
 const WHOLE: &str = "a non-negative whole number";

@@ -9,9 +9,9 @@ use super::acl_passwords::{Given, NO_SUCH_PASSWORD};
 use super::acl_rules::AclUser;
 use super::login::Accounts;
 use crate::engine::commands::{is_absent, is_rule_name};
+use crate::engine::store;
 use crate::model::{AccountChange, PasswordHash, Permissions, Principal, User, UserName};
 use crate::platform::auth::{Hidden, Password};
-use crate::raft;
 use crate::service::access::{DeclaredUser, DeclaredUsers, Forms};
 use crate::service::error::Error;
 

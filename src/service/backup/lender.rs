@@ -10,9 +10,9 @@ use tokio::time::{Instant, timeout};
 
 use crate::model::codec::encode_shard_state;
 use crate::platform::boxed::{boxed, spawn_blocking};
-use crate::raft::message::{BackupRequest, BackupStep, HeldBackup, TakenMessage};
 use crate::raft::{self, AdminError, Consistency, Node};
 use crate::service::error::{Error, administration};
+use crate::service::message::{BackupRequest, BackupStep, HeldBackup, TakenMessage};
 use crate::storage::snapshot;
 
 /// A snapshot is closed if no request for it arrives in this time.

@@ -13,9 +13,9 @@ use crate::model::codec::decode_shard_state;
 use crate::model::{Address, Shard, ShardId, ShardState};
 use crate::platform::boxed::boxed;
 use crate::raft::Taken;
-use crate::raft::message::{BackupRequest, BackupStep, ShardCall};
 use crate::service::context::Context;
 use crate::service::error::Error;
+use crate::service::message::{BackupRequest, BackupStep, ShardCall};
 use crate::service::shards::{Shards, reply_of};
 
 /// How long a shard may take for its snapshot. A lost connection ends the wait earlier.

@@ -7,7 +7,8 @@ use tokio::time::Duration;
 
 use super::members::Members;
 use crate::platform::boxed::boxed;
-use crate::raft::message::{ClientsReply, ClientsRequest, Topic};
+use crate::raft::message::Topic;
+use crate::service::message::{ClientsReply, ClientsRequest};
 
 const TIMEOUT: Duration = Duration::from_secs(2);
 

@@ -13,7 +13,8 @@ use tokio::time::{Duration, Instant, sleep};
 use crate::model::NodeId;
 use crate::platform::boxed::join_all;
 use crate::raft::Node;
-use crate::raft::message::{Accepted, Probe, Topic};
+use crate::raft::message::{Accepted, Topic};
+use crate::service::message::Probe;
 
 /// Probes of one client are at most this far apart. GLIDE gives its whole start at least 750 ms.
 const WINDOW: Duration = Duration::from_millis(250);

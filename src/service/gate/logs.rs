@@ -5,8 +5,8 @@ use std::cmp::Reverse;
 use super::phase::Gate;
 use super::stats::{ClusterStats, StatsScope};
 use crate::model::{Principal, Timestamp};
-use crate::raft::message::StatsRequest;
 use crate::service::error::Error;
+use crate::service::message::StatsRequest;
 use crate::service::stats::LOG_PAGE_ENTRIES;
 
 impl Gate {

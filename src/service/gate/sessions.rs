@@ -7,8 +7,8 @@ use futures_util::stream::BoxStream;
 use crate::engine::commands::{Request, Requests};
 use crate::model::Database;
 use crate::raft::Consistency;
-use crate::raft::message::{ClientsReply, ClientsRequest};
 use crate::service::context::Requester;
+use crate::service::message::{ClientsReply, ClientsRequest};
 
 /// The commands of one HTTP request.
 pub(crate) struct SessionCommands {

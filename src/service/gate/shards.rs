@@ -11,15 +11,15 @@ use super::phase::Gate;
 use crate::model::codec::{decode_catalog, encode_catalog};
 use crate::model::{Denial, Outcome, Principal, Tag};
 use crate::platform::boxed::boxed;
-use crate::raft::message::{
-    ExecuteReply, ListReply, OrderedReply, ReplyMessage, ShardCall, ShardReply, ShardRequest, ShardResponse,
-    WriteTag, decode_replies,
-};
+use crate::raft::message::{ExecuteReply, decode_replies};
 use crate::raft::{Reply, Settlement};
 use crate::service::context::{Context, Requester};
 use crate::service::error::Error;
 use crate::service::execute::{Job, check_reply, read_limit};
 use crate::service::kv::Kv;
+use crate::service::message::{
+    ListReply, OrderedReply, ReplyMessage, ShardCall, ShardReply, ShardRequest, ShardResponse, WriteTag,
+};
 use crate::service::shards::{MALFORMED, consistency_of, encode_error};
 
 /// No request is answered later, whatever its sender asks for. It covers the longest timeout and the longest script.

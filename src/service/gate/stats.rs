@@ -11,11 +11,13 @@ use tokio::time::Instant;
 use super::phase::Gate;
 use crate::model::{NodeId, Principal, Shard, ShardId, Timestamp};
 use crate::platform::boxed::join_all;
-use crate::raft::message::{CompactionRequest, HistoryEntry, ShardCall, ShardStats, Topic};
-use crate::raft::message::{StatsReply, StatsRequest, StatsSample};
+use crate::raft::message::Topic;
 use crate::service::context::{Context, Requester};
 use crate::service::error::Error;
 use crate::service::kv::Kv;
+use crate::service::message::{
+    CompactionRequest, HistoryEntry, ShardCall, ShardStats, StatsReply, StatsRequest, StatsSample,
+};
 use crate::service::shards::reply_of;
 use crate::service::stats::{MAX_POINTS, NO_HISTORY, Percentiles, Point, growth};
 use crate::storage::history::{Durations, FIGURES, Sample};

@@ -10,9 +10,10 @@ use tokio::runtime::Handle;
 
 use super::phase::Gate;
 use crate::engine::commands::Request;
-use crate::raft::message::{Accepted, ClientsRequest, Probe, StatsRequest, Topic};
+use crate::raft::message::{Accepted, Topic};
 use crate::raft::{Response, Service};
 use crate::service::kv::Kv;
+use crate::service::message::{ClientsRequest, Probe, StatsRequest};
 
 struct Upcalls {
     /// Weak, because the gate owns the node.

@@ -14,11 +14,11 @@ use crate::model::{
     Access, Class, Database, HashSlot, Import, Imported, Key, Principal, Query, Reason, Rules, Timestamp,
     Version,
 };
-use crate::raft::message::{GoneReply, KeyMessage, RecordsReply, ShardCall, Work};
 use crate::raft::{Consistency, Gone};
 use crate::service::context::{Context, Requester};
 use crate::service::error::Error;
 use crate::service::execute::{call, check, read_limit};
+use crate::service::message::{GoneReply, KeyMessage, RecordsReply, ShardCall, Work};
 use crate::service::request::{Entry, Removal, remaining};
 use crate::service::shards::{MALFORMED, consistency_code, consistency_of, imports, reply_of};
 

@@ -5,9 +5,9 @@ use bytes::Bytes;
 use super::strings::Keys;
 use crate::platform::boxed::join_all;
 use crate::raft::Consistency;
-use crate::raft::message::ShardCall;
 use crate::service::context::{Context, Requester};
 use crate::service::error::Error;
+use crate::service::message::ShardCall;
 use crate::service::shards::reply_of;
 
 impl Keys {

@@ -6,11 +6,12 @@ use std::pin::pin;
 use super::strings::Keys;
 use crate::engine::commands::Absence;
 use crate::model::{Answer, Key, Query, Version};
-use crate::raft::message::{AbsenceMessage, ShardCall, Work};
+use crate::raft::message::AbsenceMessage;
 use crate::raft::{Consistency, TrackedKey};
 use crate::service::context::Requester;
 use crate::service::error::Error;
 use crate::service::execute::keys_of;
+use crate::service::message::{ShardCall, Work};
 use crate::service::shards::reply_of;
 
 /// A key as WATCH has seen it.

@@ -8,10 +8,10 @@ use super::strings::Keys;
 use crate::engine::store::Stream;
 use crate::model::{Key, Kind, Query, StreamId, Timestamp};
 use crate::raft::Consistency;
-use crate::raft::message::{RecordsReply, ShardCall, Work};
 use crate::service::context::{Context, Requester};
 use crate::service::error::Error;
 use crate::service::execute::keys_of;
+use crate::service::message::{RecordsReply, ShardCall, Work};
 use crate::service::shards::{MALFORMED, reply_of};
 
 /// The most that a node's estimate of cluster time is taken to be behind. A stream entry that is stamped this long after

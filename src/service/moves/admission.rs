@@ -11,9 +11,9 @@ use crate::model::{
     Catalog, Operation, Outcome, Phase, RegistryChange, Rule, Shard, ShardId, ShardState, SlotSet, Version,
 };
 use crate::platform::boxed::join_all;
-use crate::raft::message::StatusReply;
 use crate::raft::{CallError, Rejection};
 use crate::service::error::Error;
+use crate::service::message::StatusReply;
 use crate::service::shards::require_floor;
 
 /// How long a request waits until its shard is active. The admission goes on afterwards.

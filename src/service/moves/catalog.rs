@@ -8,9 +8,9 @@ use tokio::time::Instant;
 use crate::model::codec::decode_shard_state;
 use crate::model::{Address, Catalog, Operation, Outcome, Shard, ShardId, ShardState};
 use crate::platform::boxed::join_all;
-use crate::raft::message::{StatusReply, StatusRequest};
 use crate::raft::{Consistency, Node};
 use crate::service::error::Error;
+use crate::service::message::{StatusReply, StatusRequest};
 use crate::service::shards::Shards;
 
 /// How long a change waits for the other shards to store the catalog. They also learn it from their probes.

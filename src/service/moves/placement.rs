@@ -18,8 +18,8 @@ use tokio::time::{Instant, sleep};
 use super::catalog::{Moves, check_rules_at_rest, conflict, state_of};
 use crate::model::{Catalog, KeyScope, Operation, Outcome, Phase, Placement, Rule, Rules, Shard};
 use crate::platform::boxed::{join_all, try_join_all};
-use crate::raft::message::StatusRequest;
 use crate::service::error::Error;
+use crate::service::message::StatusRequest;
 
 /// How long a shard may take to count its keys.
 const COUNT_TIMEOUT: Duration = Duration::from_secs(60);

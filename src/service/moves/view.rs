@@ -7,7 +7,7 @@ use tokio::time::Instant;
 use super::catalog::Moves;
 use crate::model::{Address, Move, NodeId, Phase, Rule, Shard, ShardId, SlotRange, StoreLimits};
 use crate::platform::boxed::join_all;
-use crate::raft::message::{StatusReply, StatusRequest};
+use crate::service::message::{StatusReply, StatusRequest};
 
 /// How long a view waits for each shard.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(1);

@@ -20,10 +20,11 @@ use super::hub::{Hub, State};
 use super::streams::{Interest, Next, Stream, Streams};
 use crate::model::{Demand, HashSlot, Key, Message, Phase, Shard, ShardId};
 use crate::platform::boxed::join_all;
-use crate::raft::message::{FollowReply, FollowRequest, FollowedMessage, ShardCall, ShardReply, Subscribers};
+use crate::raft::message::Subscribers;
 use crate::raft::{Node, Sleeper};
 use crate::service::context::Context;
 use crate::service::error::Error;
+use crate::service::message::{FollowReply, FollowRequest, FollowedMessage, ShardCall, ShardReply};
 use crate::service::shards::{Map, reply_of};
 
 /// How often the hub looks for a newer map, and tries a shard that has failed.

@@ -8,11 +8,11 @@ use super::route::{Route, Router};
 use crate::engine::store::KeyScan;
 use crate::model::{AccountChange, Answer, Command, Found, Key, Outcome, Phase, Query, ShardId, Transaction};
 use crate::platform::boxed::{boxed, join_all};
-use crate::raft::message::{ShardCall, ShardReply, Work};
 use crate::raft::{Consistency, Read, Reply};
 use crate::service::context::Context;
 use crate::service::error::Error;
 use crate::service::execute::{cover_reads, keys_of};
+use crate::service::message::{ShardCall, ShardReply, Work};
 use crate::service::shards::{consistency_code, reply_of};
 
 /// A request whose keys belong to one shard. The fields are the arguments of [`Router::on_owner`].

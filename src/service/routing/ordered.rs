@@ -5,8 +5,8 @@ use super::route::Route;
 use crate::model::{Bookmark, OrderedPage, OrderedScan, Shard, ShardPage, Timestamp};
 use crate::platform::boxed::try_join_all;
 use crate::raft::Consistency;
-use crate::raft::message::{OrderedRequest, ShardCall};
 use crate::service::error::Error;
+use crate::service::message::{OrderedRequest, ShardCall};
 use crate::service::shards::{consistency_code, reply_of};
 
 /// A page, its position, and the time from which its times to live count.

@@ -13,9 +13,9 @@ use super::route::{Route, Router};
 use crate::engine::store::KeyScan;
 use crate::model::{Database, Listing, Shard, Timestamp};
 use crate::raft::Consistency;
-use crate::raft::message::{ListRequest, ShardCall};
 use crate::service::context::Context;
 use crate::service::error::Error;
+use crate::service::message::{ListRequest, ShardCall};
 use crate::service::shards::{consistency_code, reply_of};
 
 const PLACE_SHIFT: u32 = 28;

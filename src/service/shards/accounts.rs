@@ -7,9 +7,9 @@ use super::wire::reply_of;
 use crate::model::codec::{decode_account, encode_account};
 use crate::model::{AccountRecord, AccountsCopy, Operation, Outcome, Shard, ShardId};
 use crate::raft::Consistency;
-use crate::raft::message::{AccountsReply, AccountsRequest, ShardCall};
 use crate::service::context::Context;
 use crate::service::error::Error;
+use crate::service::message::{AccountsReply, AccountsRequest, ShardCall};
 
 /// The maximum number of records in one log entry.
 const MAX_COPIED_RECORDS: usize = 256;

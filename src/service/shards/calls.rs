@@ -24,12 +24,12 @@ use crate::model::code::Code;
 use crate::model::codec::decode_catalog;
 use crate::model::{Address, FOREIGN_SENDER, Shard};
 use crate::platform::boxed::{boxed, join_all};
-use crate::raft::message::{
-    ExecuteRequest, ShardCall, ShardReply, ShardRequest, ShardResponse, StatusReply, StatusRequest, WriteTag,
-};
 use crate::raft::{CallError, Consistency, Link, Rejection};
 use crate::service::context::Context;
 use crate::service::error::Error;
+use crate::service::message::{
+    ExecuteRequest, ShardCall, ShardReply, ShardRequest, ShardResponse, StatusReply, StatusRequest, WriteTag,
+};
 
 /// The pause after all members of a shard have failed.
 const RETRY_DELAY: Duration = Duration::from_millis(25);

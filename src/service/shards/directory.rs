@@ -12,8 +12,8 @@ use super::peers::Peers;
 use crate::model::{Catalog, Shard};
 use crate::platform::telemetry::metrics::{DURATION_BOUNDS_US, Histogram};
 use crate::raft::Node;
-use crate::raft::message::StatusReply;
 use crate::service::error::Error;
+use crate::service::message::StatusReply;
 
 const DETACHED: Error = Error::Unavailable(
     "this shard was restored, recovered or replaced: it serves nothing until `kvorum shard add` readmits it",

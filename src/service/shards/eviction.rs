@@ -13,9 +13,9 @@ use crate::model::{
     SettingsChange, Shard, ShardId, StoreLimits, Transaction,
 };
 use crate::raft::Consistency;
-use crate::raft::message::{EvictionReply, ShardCall, StatusReply, StatusRequest};
 use crate::service::context::Context;
 use crate::service::error::{Error, Outage};
+use crate::service::message::{EvictionReply, ShardCall, StatusReply, StatusRequest};
 
 impl Shards {
     /// The rules of a shard and the totals of its classes, after a read barrier.

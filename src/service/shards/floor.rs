@@ -5,8 +5,8 @@ use tokio::time::Instant;
 
 use super::directory::Shards;
 use crate::model::{Level, Shard};
-use crate::raft::message::{StatusReply, StatusRequest};
 use crate::service::error::Error;
+use crate::service::message::{StatusReply, StatusRequest};
 
 impl Shards {
     /// Fails unless every shard can store what this one gives it. A level never decreases, so only the shards that may be

@@ -10,9 +10,9 @@ use super::wire::reply_of;
 use crate::model::{Operation, Outcome, Phase, RegistryChange, Shard, ShardId};
 use crate::platform::boxed::join_all;
 use crate::raft::Consistency;
-use crate::raft::message::{LibrariesRequest, RecordsReply, ShardCall, StatusRequest};
 use crate::service::context::Context;
 use crate::service::error::Error;
+use crate::service::message::{LibrariesRequest, RecordsReply, ShardCall, StatusRequest};
 
 const CONFIRMED: StatusRequest = StatusRequest { is_confirmed: true, is_detailed: false };
 

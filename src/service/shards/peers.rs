@@ -8,8 +8,8 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 use crate::model::{Catalog, Shard};
-use crate::raft::message::{ShardResponse, StatusReply};
 use crate::raft::{CallError, Link, Node};
+use crate::service::message::{ShardResponse, StatusReply};
 
 /// A shard is down when it has served nothing for this long. It is longer than an election, and shorter than the time
 /// after which some clients send a command again.

@@ -11,9 +11,10 @@ use crate::model::codec::{encode_catalog, encode_shard_state};
 use crate::model::{Catalog, Operation, Outcome, Principal, Shard, Slot, Transaction};
 use crate::platform::boxed::boxed;
 use crate::raft::Consistency;
-use crate::raft::message::{CrossingMessage, ShardCall, StatusReply, StatusRequest, Work};
+use crate::raft::message::CrossingMessage;
 use crate::service::context::Context;
 use crate::service::error::{Error, Outage};
+use crate::service::message::{ShardCall, StatusReply, StatusRequest, Work};
 
 /// How often a count checks that an earlier recount or purge has ended.
 const CHECK_INTERVAL: Duration = Duration::from_millis(20);

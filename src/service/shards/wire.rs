@@ -4,8 +4,8 @@ use crate::engine::store::{Assembler, Value, parts};
 use crate::model::code::Code;
 use crate::model::{Import, Imported, Key, Version};
 use crate::raft::Consistency;
-use crate::raft::message::ErrorReply;
 use crate::service::error::Error;
+use crate::service::message::ErrorReply;
 use crate::service::request::Consistencies;
 
 /// Nothing of such a request has run.
@@ -19,7 +19,7 @@ const MISROUTED: &str = "misrouted";
 macro_rules! reply_of {
     ($reply:expr, $kind:ident) => {
         match $reply {
-            $crate::raft::message::ShardReply::$kind(content) => Ok(content),
+            $crate::service::message::ShardReply::$kind(content) => Ok(content),
             _ => Err($crate::service::Error::unexpected("the reply of another shard")),
         }
     };

@@ -3,8 +3,7 @@
 use super::history::StatsHistory;
 use crate::model::Timestamp;
 use crate::platform::boxed::spawn_blocking;
-use crate::raft::message::HistoryEntry;
-use crate::raft::message::StatsRequest;
+use crate::service::message::{HistoryEntry, StatsRequest};
 use crate::storage::history::{Audit, Slow, SlowDetails};
 
 /// The entries of a page. Each node sends so many.

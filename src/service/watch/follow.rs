@@ -8,8 +8,8 @@ use super::listen::Subscriptions;
 use crate::engine::store::Events;
 use crate::model::{Cause, Kind, Message, Timestamp};
 use crate::raft::Consistency;
-use crate::raft::message::{FollowReply, FollowRequest, FollowedEntry, FollowedMessage};
 use crate::service::error::Error;
+use crate::service::message::{FollowReply, FollowRequest, FollowedEntry, FollowedMessage};
 
 /// How long a request waits for messages. A response proves to its sender that it has missed nothing.
 const FOLLOW_TIME: Duration = Duration::from_secs(1);

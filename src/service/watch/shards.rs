@@ -15,9 +15,9 @@ use super::positions::Watches;
 use crate::model::{Bookmark, Cause, Database, Kind, Position, Query, Shard, Timestamp, Version};
 use crate::platform::boxed::try_join_all;
 use crate::raft::Consistency;
-use crate::raft::message::{EventMessage, KeyMessage, ShardCall, WatchReply, WatchRequest, Work};
 use crate::service::context::Context;
 use crate::service::error::Error;
+use crate::service::message::{EventMessage, KeyMessage, ShardCall, WatchReply, WatchRequest, Work};
 use crate::service::shards::{MALFORMED, reply_of};
 
 /// How long a request waits for events.

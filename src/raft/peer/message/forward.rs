@@ -228,7 +228,7 @@ pub(super) struct AnswerMessage {
 
 /// A [`Found`] or an [`Item`].
 #[derive(Clone, PartialEq, prost::Message)]
-pub(super) struct ItemMessage {
+pub(crate) struct ItemMessage {
     #[prost(bytes = "bytes", tag = "1")]
     key: Bytes,
     #[prost(bytes = "bytes", optional, tag = "2")]
@@ -270,7 +270,7 @@ impl From<&Found> for ItemMessage {
 }
 
 impl ItemMessage {
-    pub(super) fn item(self) -> Option<Item> {
+    pub(crate) fn item(self) -> Option<Item> {
         Some(Item {
             key: Key::new(self.key).ok()?,
             size: self.size,

@@ -16,9 +16,7 @@
 //! The [`Envelope`] names sender and receiver. It is metadata of every call and stream, so a node checks it
 //! before it reads the message. Tags never change their meaning, and unknown fields are skipped.
 
-mod backup;
 mod batch;
-mod clients;
 mod envelope;
 mod forward;
 mod leader;
@@ -26,15 +24,10 @@ mod membership;
 mod query;
 mod replication;
 mod replies;
-mod shard;
-mod stats;
 mod tags;
 mod topic;
-mod work;
 
-pub(crate) use backup::*;
 pub(crate) use batch::*;
-pub(crate) use clients::*;
 pub(crate) use envelope::*;
 pub(crate) use forward::*;
 pub(crate) use leader::*;
@@ -42,11 +35,8 @@ pub(crate) use membership::*;
 pub(crate) use query::QueryMessage;
 pub(crate) use replication::*;
 pub(crate) use replies::*;
-pub(crate) use shard::*;
-pub(crate) use stats::*;
 pub(crate) use tags::{TagsMessage, decode_reads, encode_reads};
 pub(crate) use topic::Topic;
-pub(crate) use work::*;
 
 #[cfg(test)]
 mod tests;

@@ -19,6 +19,9 @@ use crate::raft::peer::{
     APPEND_PATH, CALL_PATH, CONVERSE_PATH, ENVELOPE_HEADER, FRAMED, INSTALL_PATH, Rejection, SHARD_GROUP,
 };
 use crate::service::Consistencies;
+use crate::service::message::{
+    ClientsReply, ClientsRequest, Probe, ShardRequest, ShardResponse, StatsReply, StatsRequest,
+};
 
 const FIELDS: &str = include_str!("../../../../tests/golden/peer-0.7.txt");
 

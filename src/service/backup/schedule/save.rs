@@ -15,9 +15,9 @@ use tokio::time::Instant;
 use super::prefix::Prefix;
 use crate::model::{BackupLine, Operation, Phase, RegistryChange};
 use crate::platform::boxed::try_join_all;
-use crate::raft::message::StatusRequest;
 use crate::service::backup::whole::Backups;
 use crate::service::error::Error;
+use crate::service::message::StatusRequest;
 use crate::storage::bucket::{Folder, Name, Saved, Upload};
 use crate::storage::snapshot;
 

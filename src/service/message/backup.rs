@@ -5,10 +5,10 @@ use std::time::Duration;
 use bytes::Bytes;
 use prost::Message;
 
-use super::envelope::Id;
 use crate::engine::store::StateHash;
 use crate::model::Timestamp;
-use crate::raft::status::Taken;
+use crate::raft::Taken;
+use crate::raft::message::Id;
 
 /// Describes a snapshot that the responder holds open. No other member has it.
 #[derive(Clone, PartialEq, Message)]

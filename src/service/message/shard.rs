@@ -9,15 +9,12 @@ use bytes::Bytes;
 use prost::{DecodeError, Message};
 
 use super::backup::{BackupRequest, HeldBackup};
-use super::batch::CrossingMessage;
-use super::envelope::Id;
-use super::leader::Subscribers;
-use super::replies::ExecuteReply;
 use super::stats::{ShardStats, StatsRequest};
 use super::work::{
     ExecuteRequest, KeyMessage, ListReply, ListRequest, OrderedReply, OrderedRequest, ReplyMessage, Work,
 };
 use crate::model::{History, Policy, Position, Stamp, StoreLimits, Tag};
+use crate::raft::message::{CrossingMessage, ExecuteReply, Id, Subscribers};
 
 #[derive(Clone, PartialEq, Message)]
 pub(crate) struct ShardRequest {

@@ -4,8 +4,6 @@
 use bytes::Bytes;
 use prost::Message;
 
-use super::batch::{AbsenceMessage, BatchMessage};
-use super::forward::{Forwarded, ItemMessage, Parts, ReadAt, frames};
 use crate::engine::commands::Batch;
 use crate::engine::store::KeyScan;
 use crate::model::limits::MAX_SCAN_ITEMS;
@@ -13,7 +11,8 @@ use crate::model::{
     Database, Key, Kind, Level, Listing, LogEntry, Mode, OrderedPage, OrderedScan, Principal, Query,
     ShardPage, Timestamp, Transaction, codec,
 };
-use crate::raft::pending::Reply;
+use crate::raft::Reply;
+use crate::raft::message::{AbsenceMessage, BatchMessage, Forwarded, ItemMessage, Parts, ReadAt, frames};
 
 /// A transaction with its reads. A read by itself is a transaction without commands.
 #[derive(Clone, PartialEq, Message)]
