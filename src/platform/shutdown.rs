@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use tokio::signal::unix::{Signal, SignalKind, signal};
-use tokio::time::Instant;
+use tokio::time::{Instant, Interval};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
@@ -61,6 +61,37 @@ impl Tasks {
                 broken.cancel();
             }
         });
+    }
+
+    /// As [`Tasks::spawn`], for work that may be done before the stop.
+    pub(crate) fn spawn_finite(&self, name: &'static str, work: BoxFuture<'static, ()>) {
+        let stopped = self.stopped();
+        self.spawn(name, async move {
+            work.await;
+            stopped.await;
+        });
+    }
+
+    /// As [`Tasks::spawn_finite`], for work that the stop may cut off anywhere.
+    pub(crate) fn spawn_cancellable(&self, name: &'static str, work: BoxFuture<'static, ()>) {
+        let tasks = self.clone();
+        self.spawn_finite(name, async move { tasks.until_stopped(work).await }.boxed());
+    }
+
+    /// Runs `work`, and drops it if the stop comes first.
+    pub(crate) async fn until_stopped(&self, work: impl Future<Output = ()>) {
+        tokio::select! {
+            () = work => {}
+            () = self.stopped() => {}
+        }
+    }
+
+    /// Waits for the next tick. Returns `false` if the stop comes first.
+    pub(crate) async fn next_tick(&self, ticks: &mut Interval) -> bool {
+        tokio::select! {
+            () = self.stopped() => false,
+            _ = ticks.tick() => true,
+        }
     }
 
     /// As [`Tasks::spawn`], for a task that ends after [`Tasks::ended`]. [`Tasks::stop`] does not wait for it.

@@ -1,21 +1,15 @@
 //! Raft: replicates the store over all members. This folder is the only user of openraft.
 //!
 //! ```text
-//!  write -> propose -> commit: openraft -> log -> wal              votes and entries in one stream
-//!                         |  or a node without peers by itself
-//!                         v
-//!                       apply -> store -> outcomes to the callers
-//!  read  -> read (a quorum confirms the leader) -> store
+//!  write -> consensus: openraft, or a node without peers by itself -> log -> wal
+//!               '-> replica -> store -> outcomes to the callers, events to the feed
+//!  read: a quorum confirms the leader -> store
 //!
-//!  outbound ~~> other members ~~> inbound      a follower forwards writes, asks for read indexes
+//!  consensus/outbound ~~> other members ~~> inbound      a follower forwards writes, asks for read indexes
 //! ```
 //!
-//! Start at [`Node`]: the service floor calls nothing else at run time. A `Node` joins two types: `Host` is
-//! everything that the process has once (data directory, log on disk, tasks), and `Group` is everything that
-//! one raft group has (raft core, replica, batcher, read barrier).
-//!
-//! Each folder and file here is a floor. It imports only from the floors below it; `tests/architecture` holds
-//! their order.
+//! Start at [`Node`]. It holds an owner for each job, and the service calls nothing else at run time. The only way back up is
+//! `upcalls`. Each module here imports only from those below it, and `tests/architecture` holds their order.
 //!
 //! Invariants:
 //!
@@ -24,18 +18,21 @@
 //! * A write is applied at most once. It is sent again only if its last attempt never will be.
 //! * Cluster time never goes back.
 //!
-//! The store decides permissions. Limits of requests and protocols belong to the floors above.
+//! The store decides permissions. Limits of requests and protocols belong to the layers above.
 
 mod admission;
 mod config;
 mod consensus;
 mod error;
 mod feed;
+mod health;
 mod inbound;
+mod listing;
 mod log;
 mod membership;
 mod node;
 mod options;
+mod parts;
 mod peer;
 mod pending;
 mod read;
@@ -43,6 +40,7 @@ mod recovery;
 mod replica;
 mod snapshots;
 mod status;
+mod tasks;
 mod time;
 mod types;
 mod upcalls;
@@ -53,7 +51,7 @@ pub use config::{Config, PeerConfig, SnapshotConfig};
 pub use error::{AdminError, ClusterError, Failure, ReadError, WriteError};
 pub(crate) use feed::{Compacted, FeedReader, Gone, Sleeper, TrackedKey, Wakeups};
 pub(crate) use membership::{Cluster, Latencies, Latency, MemberStatus, NOT_APPLIED};
-pub use node::{Backup, Consistency, Node, Read};
+pub use node::Node;
 pub(crate) use node::{Parked, Unparked};
 pub use options::{Lifetimes, Motive, Options, Pause, Restore, YieldPolicy};
 pub(crate) use options::{UndoWindow, run_long};
@@ -62,6 +60,7 @@ pub(crate) use peer::message;
 pub use peer::transport::{Connection, Incoming, Transport};
 pub(crate) use peer::{CallError, Link, Rejection};
 pub(crate) use pending::{Liveness, Reply, WriteOptions, gather};
+pub use read::{Consistency, Read};
 pub(crate) use recovery::{
     Created, Deletion, Flush, LastState, Losses, Moment, OLD_LOGINS, Past, PastError, Rebuilt, Seed,
     StoppedNode, check_files, check_identity, find_backup, is_first_start, original_cluster,
@@ -72,6 +71,7 @@ pub(crate) use snapshots::Base;
 pub(crate) use status::Saves;
 pub use status::Status;
 pub(crate) use status::{Compaction, Figures, LeaderFigures, StoreStatus, Taken};
+pub use tasks::Backup;
 pub(crate) use upcalls::{Response, Service};
 
 pub use crate::storage::directory::{OpenError, Retired};

@@ -8,6 +8,7 @@
 
 use std::future::Future;
 use std::pin::Pin;
+use std::sync::Arc;
 
 use futures_util::future::poll_immediate;
 use tokio::time::{Duration, Instant, sleep, timeout};
@@ -23,7 +24,7 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Decides how long a request waits for a leader.
 pub(crate) struct Failover {
-    pub(in crate::service) node: Node,
+    pub(in crate::service) node: Arc<Node>,
     pub(in crate::service) config: Config,
 }
 

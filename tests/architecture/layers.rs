@@ -6,7 +6,7 @@
 //! counts for the layer that declares it.
 
 use crate::project::{Project, Violation, layer_of};
-use crate::table::{FOLDERS, may_import, place_of};
+use crate::table::{FOLDERS, RAFT, may_import, place_of};
 
 pub(crate) fn check(project: &Project) -> Vec<Violation> {
     let mut violations: Vec<Violation> = unknown(project).collect();
@@ -18,6 +18,20 @@ pub(crate) fn check(project: &Project) -> Vec<Violation> {
         }
     }
     violations
+}
+
+/// The modules of `raft` keep their order. A new one needs a place in it.
+pub(crate) fn check_raft(project: &Project) -> Vec<Violation> {
+    let rank = |entry: &str| {
+        RAFT.split_whitespace().position(|name| entry.trim_end_matches(".rs") == format!("src/raft/{name}"))
+    };
+    let imports = project.references.iter().filter(|import| !import.test && !import.hands_on);
+    let upwards = imports.filter(|import| {
+        let (folder, from, to) = import.meeting();
+        folder == "src/raft/" && rank(from).zip(rank(to)).is_none_or(|(from, to)| from < to)
+    });
+    let what = |path| format!("`{path}` is not below this module in the order of raft");
+    upwards.map(|import| Violation::new(&import.from, import.line, what(&import.path))).collect()
 }
 
 /// Files that are in no layer of their folder. Only the `mod.rs` of a folder needs none.
@@ -130,6 +144,20 @@ mod tests {
         for file in ["src/utils.rs", "src/wal.rs", "src/storage/utils.rs", "src/engine/wal/mod.rs"] {
             assert_eq!(found(&[(file, "")]), [format!("{file}:1: this file is in no layer of the table")]);
         }
+    }
+
+    #[test]
+    fn an_import_against_the_order_of_raft_is_found() {
+        let files = [
+            ("src/lib.rs", "mod raft;"),
+            ("src/raft/mod.rs", "mod log; mod read; mod write; mod extra;"),
+            ("src/raft/log.rs", "use super::write::Batcher; pub struct Log;"),
+            ("src/raft/write.rs", "pub struct Batcher;"),
+            ("src/raft/read.rs", "use super::{log::Log, write::Batcher};"),
+            ("src/raft/extra.rs", "use super::log::Log;"),
+        ];
+        let found = Vec::from_iter(check_raft(&Project::planted(&files)).into_iter().map(|found| found.file));
+        assert_eq!(found, ["src/raft/extra.rs", "src/raft/log.rs"]);
     }
 
     #[test]

@@ -44,6 +44,11 @@ fn modules_import_only_from_layers_below() {
 }
 
 #[test]
+fn the_modules_of_raft_keep_their_order() {
+    check(layers::check_raft);
+}
+
+#[test]
 fn files_and_folders_do_not_import_each_other_in_a_circle() {
     check(circles::check);
 }

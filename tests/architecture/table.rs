@@ -144,6 +144,10 @@ pub(crate) fn may_import(from: &str, to: &str) -> bool {
     layers().any(|(name, list)| *name == from && list.split_whitespace().any(|other| other == to))
 }
 
+/// The modules of `raft`, from the bottom. Each imports only from those before it.
+pub(crate) const RAFT: &str = "error config status options health pending types time peer upcalls log feed replica snapshots \
+    admission consensus recovery write read membership parts listing inbound tasks node";
+
 /// Protocol front-ends: no pair of them may stand in an import.
 pub(crate) const FRONT_ENDS: [&str; 4] = ["http", "resp", "ui", "grpc"];
 

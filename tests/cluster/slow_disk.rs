@@ -43,7 +43,7 @@ fn start_on(places: Cluster) -> Slow {
     let places = places
         .with("raft.election_min_ms", "500")
         .with("raft.election_max_ms", "1000")
-        .with("log.level", "info,kvorum::raft::node::elections=debug")
+        .with("log.level", "info,kvorum::raft::tasks::elections=debug")
         .with("cluster.state_hash_every", "10");
     let disks: Vec<_> = (0..3).map(|n| SlowDisk::at(places.directory_of(&format!("disk{n}")))).collect();
     let starting: Vec<_> =

@@ -24,7 +24,7 @@ const PACE: Duration = Duration::from_millis(20);
 const SLOW: Duration = Duration::from_millis(150);
 
 struct Cluster {
-    nodes: Vec<Node>,
+    nodes: Vec<Arc<Node>>,
     disks: Vec<Faulty>,
     /// Writes that were not acknowledged.
     failed: AtomicU64,

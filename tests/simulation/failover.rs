@@ -1,5 +1,7 @@
 //! A failover is a pause: while a client's node is up and regains a quorum in time, each write runs once and gets its reply.
 
+use std::sync::Arc;
+
 use kvorum::model::{Command, Key, Outcome, Transaction};
 use kvorum::raft::{AdminError, Node, WriteError};
 use tokio::task::JoinHandle;
@@ -35,7 +37,7 @@ impl Trio {
 }
 
 /// Adds to `n` as HTTP and gRPC do, which stay at a leader that is cut off.
-async fn add(node: Node, wait: Duration) -> Result<i64, WriteError> {
+async fn add(node: Arc<Node>, wait: Duration) -> Result<i64, WriteError> {
     let add = Command::Add { key: Key::new("n").expect("a short key"), by: 1 };
     match node.write(Transaction::single(add), Instant::now() + wait).await?[..] {
         [Outcome::Number { value, .. }] => Ok(value),

@@ -51,7 +51,7 @@ pub(crate) enum Crash {
 pub(crate) struct Life {
     pub(crate) disk: SlowDisk,
     /// The node, once it has opened.
-    pub(crate) node: Arc<Mutex<Option<Node>>>,
+    pub(crate) node: Arc<Mutex<Option<Arc<Node>>>>,
     /// Cancelled at its end. Later output is ignored.
     pub(crate) over: CancellationToken,
     pub(crate) since: Instant,
@@ -168,7 +168,7 @@ impl Host {
     }
 
     /// The node, if it serves.
-    pub(crate) fn node(&self) -> Option<(Node, CancellationToken)> {
+    pub(crate) fn node(&self) -> Option<(Arc<Node>, CancellationToken)> {
         let life = self.life.lock();
         let life = life.as_ref()?;
         let node = life.node.lock().clone()?;
@@ -215,7 +215,7 @@ impl Host {
         *self.life.lock() = Some(Life { disk, node, over, since: Instant::now() });
     }
 
-    async fn live(&self, node: Node, place: &Mutex<Option<Node>>, end: &CancellationToken) {
+    async fn live(&self, node: Arc<Node>, place: &Mutex<Option<Arc<Node>>>, end: &CancellationToken) {
         self.history.note(format!("host {} serves as node {}", self.number, node.status().node.0));
         *place.lock() = Some(node.clone());
         let failure = tokio::select! {

@@ -196,7 +196,7 @@ fn with_stage(tail: Tail, test: impl AsyncFnOnce(&Stage, Random)) {
     });
 }
 
-fn node(host: &Host) -> Node {
+fn node(host: &Host) -> Arc<Node> {
     host.node().expect("it serves").0
 }
 

@@ -56,7 +56,7 @@ fn counter() -> Key {
 }
 
 impl Rig {
-    fn node(&self, at: usize) -> Option<Node> {
+    fn node(&self, at: usize) -> Option<Arc<Node>> {
         self.hosts[at].node().map(|(node, _)| node)
     }
 

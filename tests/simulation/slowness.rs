@@ -67,7 +67,7 @@ impl Cluster {
         self.net.set_all(self.hosts.len(), distant(hosting.round_trip_ms));
     }
 
-    fn node(&self, at: usize) -> Node {
+    fn node(&self, at: usize) -> Arc<Node> {
         self.hosts[at].node().expect("it serves").0
     }
 

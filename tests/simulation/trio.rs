@@ -45,7 +45,7 @@ impl Trio {
         [leader, (leader + 1) % 3, (leader + 2) % 3]
     }
 
-    pub(crate) fn node(&self, at: usize) -> Node {
+    pub(crate) fn node(&self, at: usize) -> Arc<Node> {
         self.hosts[at].node().expect("it serves").0
     }
 

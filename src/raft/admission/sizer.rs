@@ -1,10 +1,15 @@
 //! [`Sizer`]: the sizing of a node, and the parts of its load that depend on the past.
 
+use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
+
 use parking_lot::Mutex;
-use tokio::sync::Notify;
 use tokio::time::{Duration, Instant};
 
-use crate::model::sizing::{Load, Sizing};
+use super::memory_limit::MemoryLimit;
+use crate::model::sizing::{DiskSizes, Load, Sizing};
+use crate::raft::replica::Replica;
+use crate::raft::snapshots::Snapshots;
 use crate::storage::wal::Wal;
 
 /// How often the rate of writes and the size of the disk are measured.
@@ -18,8 +23,10 @@ const SHORTAGE_TIME: Duration = Duration::from_secs(60);
 
 pub(crate) struct Sizer {
     state: Mutex<State>,
-    /// Notified when a bounded log is long enough for a snapshot.
-    pub(crate) snapshot_due: Notify,
+    wal: Wal,
+    replica: Arc<Replica>,
+    snapshots: Snapshots,
+    memory: Arc<MemoryLimit>,
 }
 
 struct State {
@@ -35,7 +42,13 @@ struct State {
 }
 
 impl Sizer {
-    pub(crate) fn new(sizing: Sizing) -> Sizer {
+    pub(crate) fn new(
+        sizing: Sizing,
+        wal: Wal,
+        replica: Arc<Replica>,
+        snapshots: Snapshots,
+        memory: Arc<MemoryLimit>,
+    ) -> Sizer {
         let now = Instant::now();
         let state = State {
             sizing,
@@ -46,7 +59,7 @@ impl Sizer {
             log_bytes_per_s: 0,
             short_until: now,
         };
-        Sizer { state: Mutex::new(state), snapshot_due: Notify::new() }
+        Sizer { state: Mutex::new(state), wal, replica, snapshots, memory }
     }
 
     pub(crate) fn sizing(&self) -> Sizing {
@@ -57,17 +70,38 @@ impl Sizer {
         self.state.lock().sizing.container_bytes = container_bytes;
     }
 
-    /// Takes the present figures. The result lacks the limit and the flushes of the store.
-    pub(crate) fn measure(&self, wal: &Wal, data_bytes: u64, resident_bytes: u64) -> Load {
+    /// Counts the peak of the log that the start has replayed.
+    pub(crate) fn note_replayed_peak(&self) {
+        self.measure(self.replica.readings.peak_bytes.load(Relaxed), 0);
+    }
+
+    pub(crate) fn disk_sizes(&self) -> DiskSizes {
+        let load = self.load();
+        self.sizing().disk_sizes(&load)
+    }
+
+    /// The state from which the sizes of this node follow.
+    pub(crate) fn load(&self) -> Load {
+        let readings = &self.replica.readings;
+        let flush_index = readings.flushes.last_index();
+        Load {
+            max_bytes: readings.max_bytes(),
+            has_flush: self.snapshots.oldest().is_some_and(|oldest| oldest.index < flush_index),
+            ..self.measure(readings.bytes(), self.memory.resident_bytes())
+        }
+    }
+
+    /// Takes the present measurements. The result lacks the limit and the flushes of the store.
+    fn measure(&self, data_bytes: u64, resident_bytes: u64) -> Load {
         let now = Instant::now();
         let mut state = self.state.lock();
-        let log = wal.stats();
+        let log = self.wal.stats();
         if now >= state.measured_at + MEASURE_INTERVAL {
             state.log_bytes_per_s = (log.appended_bytes - state.appended_bytes) * 1_000
                 / (now - state.measured_at).as_millis() as u64;
             state.appended_bytes = log.appended_bytes;
             state.measured_at = now;
-            let space = wal.disk_space();
+            let space = self.wal.disk_space();
             state.sizing = state.sizing.on_disk(space.size_bytes);
             state.sizing.log_space_bytes = space.free_bytes.saturating_add(log.bytes);
         }

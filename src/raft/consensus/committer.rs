@@ -35,7 +35,7 @@ impl Committer {
     }
 
     /// Does the background work until `stopped` returns. openraft has tasks of its own for that.
-    pub(crate) async fn run(&self, stopped: impl Future<Output = ()>) {
+    pub(crate) async fn run(self, stopped: impl Future<Output = ()>) {
         match self {
             Committer::Raft(_) => stopped.await,
             Committer::Sole(sole) => sole.run(stopped).await,

@@ -18,7 +18,7 @@ use crate::raft::replica::Replica;
 use crate::raft::snapshots::{Snapshot, SnapshotFile, Snapshots};
 use crate::raft::types::{Entry, LogId, SnapshotMeta, StoredMembership, TypeConfig};
 
-/// The raft core of a group.
+/// The raft core.
 pub(crate) type Raft = openraft::Raft<TypeConfig, StateMachine>;
 
 /// Applies committed entries.

@@ -18,7 +18,7 @@ use tokio::sync::mpsc;
 use tokio::time::Duration;
 use tonic::{Code, Status};
 
-use super::dispatcher::{MemberHandles, note};
+use super::member::MemberHandles;
 use crate::model::{WriteKind, codec};
 use crate::platform::telemetry::trace::Context;
 use crate::raft::consensus::Raft;
@@ -38,33 +38,30 @@ const SPACE_CHECK_INTERVAL: Duration = Duration::from_millis(2);
 impl MemberHandles {
     /// Accepts entries. The answers come in order, each once its entries are on disk.
     pub(super) fn append(
-        &self,
+        self: &Arc<Self>,
         appends: Messages<message::Append>,
     ) -> BoxStream<'static, Result<message::Appended, Status>> {
         let window = Window::new(self.max_unflushed_bytes);
         let taken = window.clone();
-        let barrier = Arc::clone(&self.barrier);
-        let wal = self.wal.clone();
-        let was_refused = Arc::clone(&self.refuses_entries);
-        let closing = Arc::clone(&self.closing);
+        let member = Arc::clone(self);
         let (receipts, mut received) = mpsc::channel(MAX_STREAM_APPENDS);
         let requests = appends
             // The stream ends with a broken connection, an entry that cannot be read, or a full disk.
             .then(move |append| {
                 let taken = taken.clone();
                 let receipts = receipts.clone();
-                let barrier = Arc::clone(&barrier);
-                let wal = wal.clone();
-                let was_refused = Arc::clone(&was_refused);
-                let closing = Arc::clone(&closing);
+                let member = Arc::clone(&member);
                 async move {
+                    let MemberHandles {
+                        wal, replica, hard_state, health, refuses_entries: was_refused, ..
+                    } = &*member;
                     let append = append.ok()?;
-                    note(&barrier, &append);
-                    let grant = reserve_space(&wal, &append, barrier.replica.applied_index()).await;
+                    member.note(&append);
+                    let grant = reserve_space(wal, &append, replica.applied_index()).await;
                     // A log that closes has no space either.
-                    let is_refused = grant.is_none() && !closing.load(Ordering::Relaxed);
+                    let is_refused = grant.is_none() && !health.is_closing();
                     if is_refused {
-                        note_refusal(&wal, &was_refused);
+                        note_refusal(wal, was_refused);
                     }
                     let grant = grant?;
                     if grant.is_some() {
@@ -72,12 +69,12 @@ impl MemberHandles {
                     }
                     for entry in append.entries.iter().filter(|entry| !entry.trace.is_empty()) {
                         if let Some(context) = Context::from_bytes(&entry.trace) {
-                            barrier.replica.traces().note(entry.id.index, context);
+                            replica.traces().note(entry.id.index, context);
                         }
                     }
                     let bytes = prost::Message::encoded_len(&append);
                     if wal.syncs_appends()
-                        && let Some(receipt) = receipt(&barrier.hard_state, &append)
+                        && let Some(receipt) = receipt(hard_state, &append)
                     {
                         // Without a receipt, the leader waits for the response.
                         _ = receipts.try_send(Ok(receipt));
@@ -110,7 +107,7 @@ impl MemberHandles {
 
     /// Turns the results of openraft into responses.
     fn acknowledge(&self, results: Results, window: Window) -> Messages<message::Appended> {
-        let hard_state = Arc::clone(&self.barrier.hard_state);
+        let hard_state = Arc::clone(&self.hard_state);
         let results = results.inspect(move |result| {
             if let Ok(Ok(Some(stored))) = result {
                 hard_state.note_acknowledged(*stored);

@@ -2,11 +2,14 @@
 
 mod appends;
 mod dispatcher;
+mod forwards;
 mod framed;
+mod member;
 mod parked;
 mod server;
 mod shards;
 mod votes;
 
-pub(crate) use dispatcher::{Dispatcher, MemberHandles};
+pub(crate) use dispatcher::Dispatcher;
+pub(crate) use member::MemberHandles;
 pub(crate) use server::Listener;

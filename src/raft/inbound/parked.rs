@@ -7,13 +7,13 @@ use std::sync::Arc;
 
 use tokio::time::{Duration, sleep};
 
+use super::member::MemberHandles;
 use crate::engine::commands::{Replies, Turn};
 use crate::model::{Fence, Tag};
 use crate::platform::boxed::boxed;
 use crate::raft::WriteError;
 use crate::raft::peer::message::{Accepted, PeerRequest, PeerResponse, Unparked, encode_replies};
 use crate::raft::pending::RoundReceiver;
-use crate::raft::read::LeaderTracker;
 
 const TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -21,7 +21,7 @@ const TIMEOUT: Duration = Duration::from_secs(1);
 const FENCE_RETRY_DELAY: Duration = Duration::from_secs(1);
 
 pub(super) async fn respond(
-    leader: Arc<LeaderTracker>,
+    leader: Arc<MemberHandles>,
     member: u64,
     (turn, tag): (Turn, Tag),
     later: RoundReceiver,
@@ -36,7 +36,7 @@ pub(super) async fn respond(
     boxed(send(&leader, member, (turn, tag), replies)).await;
 }
 
-async fn send(leader: &LeaderTracker, member: u64, (turn, tag): (Turn, Tag), replies: Replies) {
+async fn send(leader: &MemberHandles, member: u64, (turn, tag): (Turn, Tag), replies: Replies) {
     let Tag { sender, sequence, term } = tag;
     let Some(handle) = leader.roster.handle(member) else { return };
     let request = PeerRequest::Unparked(Unparked { sender, sequence, replies: encode_replies(&replies) });
@@ -44,10 +44,10 @@ async fn send(leader: &LeaderTracker, member: u64, (turn, tag): (Turn, Tag), rep
     if replies.len() > 0 || matches!(response, Ok(PeerResponse::Accepted(Accepted { is_accepted: true }))) {
         return;
     }
-    let batcher = &leader.batcher;
-    batcher.lines.change(|lines| lines.end_offer(&turn));
+    let MemberHandles { batcher, replica, disks, .. } = leader;
+    replica.lines.change(|lines| lines.end_offer(&turn));
     while response.is_err() && batcher.term() == Some(term) {
-        let may_be_refused = !batcher.disks.are_open();
+        let may_be_refused = !disks.are_open();
         batcher.fence(Fence { sender, sequence });
         if !may_be_refused {
             return;

@@ -27,7 +27,7 @@ use crate::storage::wal;
 /// Most bytes of entries in one message to a follower. A single entry may be larger.
 const REPLICATE_READ_BYTES: usize = 1 << 20;
 
-/// The log of one group, as openraft uses it. Clones share it.
+/// The log, as openraft uses it. Clones share it.
 #[derive(Clone)]
 pub(crate) struct LogStore {
     log: GroupLog,

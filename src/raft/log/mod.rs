@@ -1,4 +1,4 @@
-//! The log of one raft group, and its hard state: the last vote and the membership in force.
+//! The log of raft, and its hard state: the last vote and the membership in force.
 
 mod election_timer;
 mod entry_traces;

@@ -21,7 +21,7 @@ impl Members {
         let mut others = effective.nodes().filter(|(id, _)| node != Some(**id));
         let taken = others.find(|(id, member)| {
             *member.advertise == *address
-                && (**id == self.leader.node || self.unanswered_for(**id) < PRESENCE_TIMEOUT)
+                && (**id == self.node || self.unanswered_for(**id) < PRESENCE_TIMEOUT)
         });
         match taken {
             Some((id, _)) => Err(ClusterError::Refused(format!(
@@ -42,7 +42,7 @@ impl Members {
     /// Asks the node at `address` who it is. If it is a member with another known address, uses `address`
     /// from now on.
     pub(super) async fn find_member(&self, address: &str) {
-        let roster = &self.leader.roster;
+        let roster = &self.roster;
         let Ok(link) = roster.link_to(address) else { return };
         let envelope = roster.me().to(0, 0, self.replica.level().0);
         let Ok(PeerResponse::HelloReply(met)) = link.call(&envelope, self.hello(), PRESENCE_TIMEOUT).await
@@ -60,7 +60,7 @@ impl Members {
 
     /// Sends this node's present address to the leader, if the members know another one.
     pub(super) async fn announce_address(&self, effective: &StoredMembership) {
-        let me = self.leader.roster.me();
+        let me = self.roster.me();
         // A founder that stopped before its first entry arrived does not know its own record.
         let known = effective.get_node(&me.node);
         if known.is_some_and(|known| *known.advertise == self.config.advertise) {
@@ -71,10 +71,10 @@ impl Members {
             incarnation: me.incarnation.into(),
             learner: known.is_some_and(|known| known.learner),
             relayed: false,
-            max_level: u32::from(self.leader.roster.max_level().0),
+            max_level: u32::from(self.roster.max_level().0),
             known: true,
         };
-        for handle in self.leader.roster.others(&self.config.seeds) {
+        for handle in self.roster.others(&self.config.seeds) {
             match handle.call(PeerRequest::Join(join.clone()), PRESENCE_TIMEOUT).await {
                 Ok(PeerResponse::Joined(Joined { cluster: Some(_), .. })) => return,
                 // Without a leader nobody can update the address. The log has reported the missing leader

@@ -7,7 +7,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use openraft::async_runtime::WatchReceiver;
 use openraft::{ChangeMembers, RaftMetrics};
@@ -75,7 +74,7 @@ impl Members {
     pub(crate) async fn administer_as_leader(&self, asked: AdminRequest) -> AdminReply {
         let deadline = Instant::now() + Duration::from_millis(asked.left_ms);
         let done = match asked.task {
-            Some(task) if self.leader.batcher.term().is_some() => self.execute(task, deadline).await,
+            Some(task) if self.batcher.term().is_some() => self.execute(task, deadline).await,
             Some(_) => Err(ClusterError::NoLeader),
             None => Err(ClusterError::Refused("unknown request from a newer version".into())),
         };
@@ -108,7 +107,7 @@ impl Members {
         if self.config.advertise.is_empty() {
             return Err(refused("this node has no peer listener: set peer.listen first".into()));
         }
-        let roster = &self.leader.roster;
+        let roster = &self.roster;
         let link = roster.link_to(address).map_err(|error| refused(error.to_string()))?;
         let envelope = roster.me().to(0, 0, self.replica.level().0);
         let hello = match link.call(&envelope, self.hello(), HELLO_TIMEOUT).await {
@@ -143,7 +142,7 @@ impl Members {
     /// Removes a member. If the leader itself is to go, it transfers leadership first, and the next leader
     /// removes it.
     async fn remove(&self, node: u64, deadline: Instant) -> Result<u64, ClusterError> {
-        if node == self.leader.node {
+        if node == self.node {
             self.check_removal(&*self.effective().await?, node, deadline).await?;
             self.transfer_leader(None, deadline).await?;
             return Err(ClusterError::NoLeader);
@@ -226,7 +225,7 @@ impl Members {
         deadline: Instant,
     ) -> Result<u64, ClusterError> {
         boxed(async move {
-            let own = self.leader.node;
+            let own = self.node;
             if let Some(to) = to {
                 if self.effective().await?.get_node(&to).is_none() {
                     return Err(ClusterError::NoSuchMember);
@@ -248,7 +247,7 @@ impl Members {
             let target = self.pick_successor(to, &voters).ok_or_else(|| self.transfer_refusal(to))?;
             tracing::info!(to = target, "this leader transfers leadership");
             let suspension = self.hard_state.grants.suspend().await;
-            self.leader.transfer_term.fetch_max(self.leader.term(), Ordering::SeqCst);
+            self.leader.note_transfer();
             drop(suspension);
             let leader = self.transfer_and_wait(own, target, deadline).await?;
             match to {
@@ -303,7 +302,7 @@ impl Members {
             }
         }
         let raised = Transaction { principal: Principal::Node, ..Transaction::single(Command::Raise(level)) };
-        match self.leader.batcher.write(Arc::new(raised), Vec::new(), &WriteOptions::until(deadline)).await {
+        match self.batcher.write(Arc::new(raised), Vec::new(), &WriteOptions::until(deadline)).await {
             Ok(_) => {
                 tracing::info!(from = %current, to = %level, "the feature level was raised");
                 Ok(())
@@ -316,8 +315,8 @@ impl Members {
 
     /// Asks a member for the highest level that it supports; `None` if it does not answer.
     async fn asked_level(&self, node: u64, member: &Member, deadline: Instant) -> Option<Level> {
-        let roster = &self.leader.roster;
-        if node == self.leader.node {
+        let roster = &self.roster;
+        if node == self.node {
             return Some(roster.max_level());
         }
         let until = deadline.min(Instant::now() + HELLO_TIMEOUT);
@@ -339,10 +338,10 @@ impl Members {
 
     /// The highest level that a member last reported, if it answers heartbeats.
     pub(super) fn max_level(&self, node: u64) -> Option<Level> {
-        if node == self.leader.node {
-            return Some(self.leader.roster.max_level());
+        if node == self.node {
+            return Some(self.roster.max_level());
         }
-        level_of(self.leader.roster.report(node).filter(|_| self.is_present(node))?.max_level)
+        level_of(self.roster.report(node).filter(|_| self.is_present(node))?.max_level)
     }
 
     /// The request that asks a node to introduce itself.
@@ -350,7 +349,7 @@ impl Members {
         PeerRequest::Hello(Hello {
             name: self.config.advertise.clone(),
             seeds: Vec::new(),
-            redis_address: self.redis_address(self.leader.node),
+            redis_address: self.redis_address(self.node),
         })
     }
 }

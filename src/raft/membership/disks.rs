@@ -101,7 +101,7 @@ impl Members {
     /// Transfers leadership if this node's disk hangs while those of a quorum work.
     pub(crate) async fn transfer_from_hung_disk(&self) {
         if self.config.hand_over_after.is_some()
-            && self.sync_latency.is_outrun(self.hard_state.committed())
+            && self.local.sync_latency().is_outrun(self.hard_state.committed())
             && self.pick_successor(None, &self.working_voters()).is_some()
         {
             tracing::warn!("the disk of this leader hangs: it transfers leadership");
@@ -113,12 +113,13 @@ impl Members {
 
     /// Transfers leadership if this node's disk has been slow for long and another voter has a fast one.
     pub(crate) async fn transfer_from_slow_disk(&self) {
-        let Some(after) = self.config.hand_over_after.filter(|after| self.sync_latency.is_slow_for(*after))
+        let Some(after) =
+            self.config.hand_over_after.filter(|after| self.local.sync_latency().is_slow_for(*after))
         else {
             return;
         };
         let Some(to) = self.fast_voter().await else { return };
-        let p99_ms = self.sync_latency.p99_us().map(|us| us / 1_000);
+        let p99_ms = self.local.sync_latency().p99_us().map(|us| us / 1_000);
         tracing::warn!(
             p99_ms,
             after_s = after.as_secs(),
@@ -129,7 +130,7 @@ impl Members {
             tracing::info!(%error, "no voter took over leadership from the leader with a slow disk");
         }
         // If the transfer failed, the next attempt follows after the same time.
-        self.sync_latency.restart_slow_time();
+        self.local.sync_latency().restart_slow_time();
     }
 
     /// The voter with the fastest disk, if that disk is known to be fast and the voter could lead at once.
@@ -137,14 +138,33 @@ impl Members {
         let effective = self.effective().await.ok()?;
         let metrics = self.raft.metrics().borrow_watched().clone();
         // Reports come with heartbeats. A member that misses those may still be present.
-        let reporting = self.leader.roster.followers(metrics.current_term, PRESENCE_TIMEOUT);
+        let reporting = self.roster.followers(metrics.current_term, PRESENCE_TIMEOUT);
         let speed = |node: u64| {
-            let report = self.leader.roster.report(node).filter(|_| reporting.contains(&node))?;
+            let report = self.roster.report(node).filter(|_| reporting.contains(&node))?;
             let p99_us = report.fsync_p99_us.filter(|us| *us <= FAST_US)?;
             let stays = !report.asks_to_stop && !report.may_stop && self.has_caught_up(&metrics, node);
             stays.then_some((p99_us, node))
         };
-        let others = effective.voter_ids().filter(|node| *node != self.leader.node);
+        let others = effective.voter_ids().filter(|node| *node != self.node);
         others.filter_map(speed).min().map(|(_, node)| node)
+    }
+
+    /// Transfers leadership to a voter with space. Returns whether there was one.
+    pub(crate) async fn transfer_from_full_disk(&self) -> bool {
+        let voter = self.voter_with_space().filter(|_| self.batcher.term().is_some());
+        let Some(to) = voter else { return false };
+        tracing::warn!(to, "the disk of this leader is full: it transfers leadership");
+        if let Err(error) = self.transfer_leader(Some(to), Instant::now()).await {
+            tracing::info!(%error, "no voter took over leadership from the leader with a full disk");
+        }
+        true
+    }
+
+    fn voter_with_space(&self) -> Option<u64> {
+        let membership = self.hard_state.membership()?;
+        membership.voter_ids().filter(|id| *id != self.node && self.is_present(*id)).find(|id| {
+            let report = self.roster.report(*id);
+            report.is_some_and(|report| !report.out_of_disk && !report.asks_to_stop && !report.may_stop)
+        })
     }
 }

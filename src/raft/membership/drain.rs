@@ -6,7 +6,6 @@
 //! [`GRANT_LIFETIME`] has passed.
 
 use std::collections::BTreeSet;
-use std::sync::atomic::Ordering;
 
 use openraft::async_runtime::WatchReceiver;
 use tokio::time::{Duration, Instant};
@@ -21,9 +20,9 @@ const GRANT_LIFETIME: Duration = Duration::from_secs(60);
 impl Members {
     /// Whether a member has asked to stop.
     pub(super) fn asks_to_stop(&self, node: u64) -> bool {
-        match node == self.leader.node {
-            true => self.stopping.has_asked.load(Ordering::Relaxed),
-            false => self.leader.roster.report(node).is_some_and(|report| report.asks_to_stop),
+        match node == self.node {
+            true => self.local.stop_request().has_asked(),
+            false => self.roster.report(node).is_some_and(|report| report.asks_to_stop),
         }
     }
 
@@ -43,16 +42,16 @@ impl Members {
         }
         self.check_all_answered(&voters)?;
         let metrics = self.raft.metrics().borrow_watched().clone();
-        let own = self.leader.node;
+        let own = self.node;
         let is_back = |id: u64, boot: u128| {
-            let report = self.leader.roster.report(id).filter(|_| self.is_present(id));
+            let report = self.roster.report(id).filter(|_| self.is_present(id));
             report.is_some_and(|report| u128::from(report.boot) != boot && self.has_caught_up(&metrics, id))
         };
         let mut absent = self.absent.0.lock();
         absent.retain(|id, gone| gone.at.elapsed() < GRANT_LIFETIME && !is_back(*id, gone.boot));
         // Permissions of an earlier leader. The last report of a member that never returns must not hold up the others.
         for id in members.iter().filter(|id| self.is_present(**id)) {
-            if let Some(report) = self.leader.roster.report(*id).filter(|report| report.may_stop) {
+            if let Some(report) = self.roster.report(*id).filter(|report| report.may_stop) {
                 let boot = report.boot.into();
                 absent.entry(*id).or_insert(StopGrant { boot, at: Instant::now() });
             }
@@ -77,8 +76,8 @@ impl Members {
             )));
         }
         let boot = match node == own {
-            true => self.leader.roster.me().boot,
-            false => self.leader.roster.report(node).map_or(0, |report| report.boot.into()),
+            true => self.roster.me().boot,
+            false => self.roster.report(node).map_or(0, |report| report.boot.into()),
         };
         absent.insert(node, StopGrant { boot, at: Instant::now() });
         tracing::info!(node, "a member may stop");
@@ -88,7 +87,7 @@ impl Members {
     /// Fails until every reachable voter has answered this leader. A new leader does not know earlier
     /// permissions before that.
     fn check_all_answered(&self, voters: &BTreeSet<u64>) -> Result<(), ClusterError> {
-        let unheard = voters.iter().find(|id| **id != self.leader.node && self.may_answer(**id));
+        let unheard = voters.iter().find(|id| **id != self.node && self.may_answer(**id));
         match unheard {
             Some(id) => Err(ClusterError::Refused(format!("member {id} has not responded yet"))),
             None => Ok(()),

@@ -64,9 +64,7 @@ impl Members {
     /// Compares the container of a member with the store and its limit.
     fn check_memory(&self, member: &MemberOverview) -> Option<String> {
         let max_mib = self.replica.readings.max_bytes() >> 20;
-        if let Some(bytes) =
-            member.capacity_bytes.filter(|bytes| self.leader.batcher.memory.is_held_at(*bytes))
-        {
+        if let Some(bytes) = member.capacity_bytes.filter(|bytes| self.memory.is_held_at(*bytes)) {
             return Some(format!(
                 "short of memory: its container holds {} MiB of keys, and the limit is {max_mib} MiB",
                 bytes >> 20
@@ -82,9 +80,9 @@ impl Members {
 
     /// The latency of a member. Only the leader knows that of the others, and only while they respond.
     pub(super) fn latency(&self, node: u64) -> Latency {
-        let roster = &self.leader.roster;
-        if node == self.leader.node {
-            return self.check_latency(self.sync_latency.sync_us(), None);
+        let roster = &self.roster;
+        if node == self.node {
+            return self.check_latency(self.local.sync_latency().sync_us(), None);
         }
         if !self.responds(node) {
             return Latency::default();
@@ -114,18 +112,18 @@ impl Members {
 
     /// Whether a member stores no entries because of its disk.
     pub(super) fn has_hung_disk(&self, node: u64) -> bool {
-        match node == self.leader.node {
-            true => self.sync_latency.is_hung(),
+        match node == self.node {
+            true => self.local.sync_latency().is_hung(),
             false => {
                 self.rejects_for_hung_disk(node)
-                    || self.leader.roster.report(node).is_some_and(|report| report.has_hung_disk)
+                    || self.roster.report(node).is_some_and(|report| report.has_hung_disk)
             }
         }
     }
 
     /// Whether a member takes no heartbeats because it waits for its disk, such as a former leader that stores the new term.
     pub(super) fn rejects_for_hung_disk(&self, node: u64) -> bool {
-        self.leader.roster.since_hung_rejection(node).is_some_and(|time| time < PRESENCE_TIMEOUT)
+        self.roster.since_hung_rejection(node).is_some_and(|time| time < PRESENCE_TIMEOUT)
     }
 }
 

@@ -7,7 +7,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use openraft::async_runtime::WatchReceiver;
 use openraft::error::{ClientWriteError, RaftError};
@@ -16,19 +16,22 @@ use openraft::{ChangeMembers, RaftMetrics, ServerState};
 use parking_lot::Mutex;
 use tokio::time::{Duration, Instant, timeout};
 
-use super::stop_grants::{StopGrants, StopRequest};
-use super::sync_latency::SyncLatency;
+use super::local_report::LocalReport;
+use super::stop_grants::StopGrants;
 use crate::model::Level;
 use crate::model::member::Member;
 use crate::platform::boxed::{boxed, try_join_all};
 use crate::raft::ClusterError;
+use crate::raft::admission::MemoryLimit;
 use crate::raft::config::FOUNDERS_MAX;
-use crate::raft::consensus::Raft;
+use crate::raft::consensus::outbound::Roster;
+use crate::raft::consensus::{Core, Raft};
 use crate::raft::log::{GroupLog, HardState};
 use crate::raft::peer::message::{Join, Joined, PeerRequest, PeerResponse};
 use crate::raft::read::{LeaderTracker, Route};
 use crate::raft::replica::{HashComparison, Replica};
-use crate::raft::types::{StoredMembership, TypeConfig};
+use crate::raft::types::{RoleChanges, StoredMembership, TypeConfig};
+use crate::raft::write::Batcher;
 
 /// A member has caught up if it lags by at most this many entries.
 const CAUGHT_UP_ENTRIES: u64 = 1_000;
@@ -65,12 +68,18 @@ pub(crate) struct MembersConfig {
 
 /// Knows the members of the cluster, and changes the membership as the leader.
 pub(crate) struct Members {
+    pub(super) node: u64,
     pub(super) raft: Raft,
-    pub(crate) leader: Arc<LeaderTracker>,
-    pub(crate) hard_state: Arc<HardState>,
-    pub(crate) log: GroupLog,
+    pub(super) roles: RoleChanges,
+    pub(super) roster: Roster,
+    pub(super) leader: Arc<LeaderTracker>,
+    pub(super) batcher: Arc<Batcher>,
+    pub(super) hard_state: Arc<HardState>,
+    pub(super) log: GroupLog,
     pub(super) replica: Arc<Replica>,
-    pub(crate) config: MembersConfig,
+    pub(super) memory: Arc<MemoryLimit>,
+    pub(super) local: Arc<LocalReport>,
+    pub(super) config: MembersConfig,
     /// Held during a change of the membership.
     pub(super) change_lock: tokio::sync::Mutex<()>,
     /// The term in which this node leads, and when it first noticed. Members may need time to answer a new
@@ -82,40 +91,34 @@ pub(crate) struct Members {
     pub(super) address_refusal: Mutex<String>,
     /// Hashes of the members' states.
     pub(super) tally: Mutex<HashComparison>,
-    /// How often this leader found members with different states.
-    pub(crate) mismatches: AtomicU64,
-    /// This node's request to stop.
-    pub(crate) stopping: StopRequest,
+    pub(super) mismatches: AtomicU64,
     /// The members that this leader has allowed to stop.
     pub(super) absent: StopGrants,
-    /// How long this node's disk takes to sync.
-    pub(crate) sync_latency: SyncLatency,
-    /// Whether this node has started beside files of Redis that it has neither written nor loaded.
-    pub(crate) has_foreign_files: AtomicBool,
-    /// The parts of its followed files that this member has not applied, with the reasons.
-    pub(crate) unapplied: Mutex<Option<String>>,
-    /// The wall clock of this node minus cluster time, as last measured.
-    pub(crate) clock_offset_ms: AtomicI64,
-    /// Free bytes of this node's disk, as last measured.
-    pub(crate) free_disk_bytes: Mutex<Option<u64>>,
     /// The address for Redis clients that each member has announced, this node included.
     pub(super) redis_addresses: Mutex<BTreeMap<u64, String>>,
 }
 
 impl Members {
     pub(crate) fn new(
+        core: &Core,
         leader: Arc<LeaderTracker>,
-        hard_state: Arc<HardState>,
-        log: GroupLog,
-        replica: Arc<Replica>,
+        batcher: Arc<Batcher>,
+        memory: Arc<MemoryLimit>,
+        local: Arc<LocalReport>,
         config: MembersConfig,
     ) -> Members {
         Members {
-            raft: leader.raft.clone(),
+            node: core.node,
+            raft: core.raft.clone(),
+            roles: core.roles.subscribe(),
+            roster: core.roster.clone(),
             leader,
-            hard_state,
-            log,
-            replica,
+            batcher,
+            hard_state: core.hard_state.clone(),
+            log: core.log.clone(),
+            replica: core.replica.clone(),
+            memory,
+            local,
             config,
             change_lock: tokio::sync::Mutex::default(),
             leads_since: Mutex::default(),
@@ -123,15 +126,14 @@ impl Members {
             address_refusal: Mutex::default(),
             tally: Mutex::default(),
             mismatches: AtomicU64::new(0),
-            stopping: StopRequest::default(),
             absent: StopGrants::default(),
-            sync_latency: SyncLatency::default(),
-            clock_offset_ms: AtomicI64::default(),
-            has_foreign_files: AtomicBool::new(false),
-            unapplied: Mutex::default(),
-            free_disk_bytes: Mutex::default(),
             redis_addresses: Mutex::default(),
         }
+    }
+
+    /// How often this leader has found members with different states.
+    pub(crate) fn mismatches(&self) -> u64 {
+        self.mismatches.load(Ordering::Relaxed)
     }
 
     /// The membership in force, which may not be committed yet.
@@ -190,7 +192,7 @@ impl Members {
     }
 
     fn joined(&self, node: u64) -> Joined {
-        let cluster = self.leader.roster.me().cluster;
+        let cluster = self.roster.me().cluster;
         Joined { cluster: Some(cluster.into()), node, reason: String::new() }
     }
 
@@ -261,7 +263,7 @@ impl Members {
             self.check_leads()?;
             let _suspension = self.hard_state.grants.suspend().await;
             // From here on another voter may exist, so reads need a confirmation.
-            self.alone().store(false, Ordering::Release);
+            self.leader.set_alone(false);
             let changed = timeout(CHANGE_TIMEOUT, self.raft.change_membership(change, retain)).await;
             self.refresh().await?;
             match changed {
@@ -282,14 +284,10 @@ impl Members {
         .await
     }
 
-    fn alone(&self) -> &AtomicBool {
-        &self.leader.alone
-    }
-
     /// Reads the membership in force from raft, and whether this node is the only voter. Call this with the
     /// change lock, or at the start.
     async fn refresh(&self) -> Result<(), ClusterError> {
-        let own = self.leader.node;
+        let own = self.node;
         let state = self.raft.with_raft_state(move |state| {
             let (effective, committed) =
                 (state.membership_state.effective(), state.membership_state.committed());
@@ -299,17 +297,17 @@ impl Members {
             (Arc::clone(effective), alone)
         });
         let (effective, alone) = state.await.map_err(|_| ClusterError::Unavailable)?;
-        self.leader.roster.learn(&effective);
+        self.roster.learn(&effective);
         self.hard_state.learn(&effective);
-        self.alone().store(alone, Ordering::Release);
+        self.leader.set_alone(alone);
         Ok(())
     }
 
     /// Maintains the membership. Call this about once a second.
     pub(crate) async fn maintain(&self) {
-        if self.since().is_none() || self.leader.batcher.term().is_none() {
+        if self.since().is_none() || self.batcher.term().is_none() {
             if let Ok(effective) = self.effective().await {
-                self.leader.roster.learn(&effective);
+                self.roster.learn(&effective);
                 if self.leader.live_leader().is_none() {
                     self.find_members().await;
                 }
@@ -335,8 +333,7 @@ impl Members {
     /// The election counts, not the first commit: a leader that cannot commit is the only node that knows why.
     pub(super) fn since(&self) -> Option<Instant> {
         let mut leads_since = self.leads_since.lock();
-        let Some(term) = self.leader.batcher.term().or_else(|| elected_term(&self.raft, self.leader.node))
-        else {
+        let Some(term) = self.batcher.term().or_else(|| elected_term(&self.raft, self.node)) else {
             *leads_since = None;
             return None;
         };
@@ -363,7 +360,7 @@ impl Members {
     async fn maintain_locked(&self) -> Result<(), ClusterError> {
         self.refresh().await?;
         let effective = self.effective().await?;
-        let own = self.leader.node;
+        let own = self.node;
         if effective.get_joint_config().len() > 1 {
             // An earlier leader did not finish a change.
             let wanted: BTreeSet<u64> = effective.get_joint_config().last().cloned().unwrap_or_default();
@@ -380,8 +377,8 @@ impl Members {
 
     /// Whether a member answers the heartbeats of this node. A young answer to an earlier lead counts too.
     pub(crate) fn is_present(&self, node: u64) -> bool {
-        let answered = self.leader.roster.last_answer(node);
-        node == self.leader.node || answered.is_some_and(|at| at.elapsed() < PRESENCE_TIMEOUT)
+        let answered = self.roster.last_answer(node);
+        node == self.node || answered.is_some_and(|at| at.elapsed() < PRESENCE_TIMEOUT)
     }
 
     /// As [`Members::is_present`], but it also holds through a pause of the heartbeats. It is for reports.
@@ -401,18 +398,18 @@ impl Members {
 
     /// Whether another member has lately reported that its disk is full.
     pub(super) fn has_full_disk(&self, node: u64) -> bool {
-        self.leader.roster.has_full_disk(node, PRESENCE_TIMEOUT) == Some(true)
+        self.roster.has_full_disk(node, PRESENCE_TIMEOUT) == Some(true)
     }
 
     /// Whether a member has answered one of the last few heartbeats, at their usual pace.
     pub(super) fn has_just_answered(&self, node: u64) -> bool {
-        self.leader.roster.last_answer(node).is_some_and(|at| at.elapsed() < RECENT_ANSWER)
+        self.roster.last_answer(node).is_some_and(|at| at.elapsed() < RECENT_ANSWER)
     }
 
     /// Whether a member has answered a heartbeat during this lead.
     pub(super) fn has_answered(&self, node: u64) -> bool {
         let since = self.since();
-        self.leader.roster.last_answer(node).is_some_and(|at| since.is_some_and(|since| at >= since))
+        self.roster.last_answer(node).is_some_and(|at| since.is_some_and(|since| at >= since))
     }
 
     /// Whether a member has not answered during this lead yet, but still may.
@@ -423,22 +420,22 @@ impl Members {
     /// The time since a member last answered a heartbeat, counted from the start of this lead at the
     /// earliest. A leader without a quorum pauses its heartbeats, and a member is not silent while it gets none.
     pub(super) fn unanswered_for(&self, node: u64) -> Duration {
-        let silence = self.since_this_leads(self.leader.roster.last_answer(node));
+        let silence = self.since_this_leads(self.roster.last_answer(node));
         if !self.has_answered(node) {
             return silence;
         }
-        let asked_for = self.leader.roster.unanswered_since(node).map_or(Duration::ZERO, |at| at.elapsed());
+        let asked_for = self.roster.unanswered_since(node).map_or(Duration::ZERO, |at| at.elapsed());
         silence.min(asked_for + RECENT_ANSWER)
     }
 
     /// As [`Members::unanswered_for`], for reports. A member that rejects heartbeats because its disk hangs is not silent.
     pub(super) fn reported_silence(&self, node: u64) -> Duration {
-        self.unanswered_for(node).min(self.leader.roster.since_hung_rejection(node).unwrap_or(Duration::MAX))
+        self.unanswered_for(node).min(self.roster.since_hung_rejection(node).unwrap_or(Duration::MAX))
     }
 
     /// The time since a member last gave a sign of life, counted from the start of this lead at the earliest.
     pub(super) fn silent_for(&self, node: u64) -> Duration {
-        self.since_this_leads(self.leader.roster.last_heard(node))
+        self.since_this_leads(self.roster.last_heard(node))
     }
 
     fn since_this_leads(&self, last: Option<Instant>) -> Duration {

@@ -104,14 +104,14 @@ impl Notices {
     fn log_leader(&mut self, members: &Members) {
         let Some(leader) = members.leader.live_leader() else {
             if self.leaderless.get_or_insert_with(Trouble::begin).is_due(ELECTION_GRACE) {
-                let what = if members.leader.batcher.term().is_some() {
+                let what = if members.batcher.term().is_some() {
                     "too few voters respond to this leader: it acknowledges no writes"
                 } else if members.since().is_some() {
                     "too few voters store the first entry of this leader: writes and linearizable reads wait"
                 } else {
                     "this node has no contact with a leader: writes and linearizable reads wait"
                 };
-                let slow_disk = members.latency(members.leader.node).warning;
+                let slow_disk = members.latency(members.node).warning;
                 let reasons: Vec<_> = slow_disk.into_iter().chain(members.vote_troubles()).collect();
                 let reasons = (!reasons.is_empty()).then(|| reasons.join("; "));
                 let advice = is_learner(members).then_some(NO_QUORUM_ADVICE);
@@ -120,7 +120,7 @@ impl Notices {
             return;
         };
         let leaderless_s = self.leaderless.take().and_then(|trouble| trouble.lasted_s());
-        let is_own = leader == members.leader.node;
+        let is_own = leader == members.node;
         if self.leader != Some(leader) || leaderless_s.is_some() {
             match leaderless_s {
                 Some(leaderless_s) => tracing::info!(leader, leaderless_s, "there is a leader again"),
@@ -141,14 +141,14 @@ impl Notices {
         self.members.retain(|id, _| membership.get_node(id).is_some());
         let now = (!self.joined.is_empty()).then(Instant::now);
         self.joined = membership.nodes().map(|(id, _)| (*id, *self.joined.get(id).unwrap_or(&now))).collect();
-        for (id, member) in membership.nodes().filter(|(id, _)| **id != members.leader.node) {
+        for (id, member) in membership.nodes().filter(|(id, _)| **id != members.node) {
             if self.joined[id].is_some_and(|at| at.elapsed() < JOIN_GRACE) && !members.has_answered(*id) {
                 continue;
             }
             let Some(reason) = members.trouble(*id) else {
                 let away_s = self.members.remove(id).and_then(|trouble| trouble.lasted_s());
                 // A member that was rolled back responds, but it is rejected.
-                if let Some(away_s) = away_s.filter(|_| members.leader.roster.rolled_back(*id).is_none()) {
+                if let Some(away_s) = away_s.filter(|_| members.roster.rolled_back(*id).is_none()) {
                     tracing::info!(
                         member = id,
                         address = &*member.advertise,
@@ -161,7 +161,7 @@ impl Notices {
             let answers = members.reported_silence(*id) < PRESENCE_TIMEOUT;
             let delay = if answers { STREAM_TROUBLE_DELAY } else { Duration::ZERO };
             let trouble = self.members.entry(*id).or_insert_with(Trouble::begin);
-            if answers && members.leader.roster.rolled_back(*id).is_some() {
+            if answers && members.roster.rolled_back(*id).is_some() {
                 // The log has reported the rollback as an error, so only the reminders follow.
                 trouble.logged_at.get_or_insert_with(Instant::now);
             }
@@ -178,5 +178,5 @@ impl Notices {
 fn is_learner(members: &Members) -> bool {
     let membership = members.leader.membership();
     let configs = membership.get_joint_config();
-    configs.is_empty() || configs.iter().any(|voters| !voters.contains(&members.leader.node))
+    configs.is_empty() || configs.iter().any(|voters| !voters.contains(&members.node))
 }

@@ -17,7 +17,7 @@ use crate::raft::consensus::outbound::convert;
 use crate::raft::peer::Purpose;
 use crate::raft::peer::message::{
     Diverged, MemberOverview, MembershipQuery, MembershipReply, OverviewReply, OverviewRequest, PeerRequest,
-    PeerResponse, Report,
+    PeerResponse,
 };
 use crate::raft::read::{ReadBarrier, Route};
 use crate::raft::replica::{Checkpoint, Difference};
@@ -96,13 +96,13 @@ impl Members {
         let Ok(effective) = effective.unwrap_or_else(|_| Ok(self.leader.membership())) else {
             return OverviewReply::default();
         };
-        let leads = self.leader.batcher.term().is_some();
+        let leads = self.batcher.term().is_some();
         let is_elected = self.since().is_some();
         let metrics = self.raft.metrics().borrow_watched().clone();
-        let own_report = self.report();
+        let own_report = self.local.message();
         // openraft does not see the entries of a node without peers.
         let last_index = metrics.last_log_index.unwrap_or(0).max(own_report.applied);
-        let own = self.leader.node;
+        let own = self.node;
         // Read before `tally` is locked: the first look in a new term replaces it.
         let mut troubles: BTreeMap<u64, String> =
             effective.nodes().filter_map(|(id, _)| Some((*id, self.trouble(*id)?))).collect();
@@ -112,11 +112,8 @@ impl Members {
         let tally = self.tally.lock();
         let members = effective.nodes().map(|(id, member)| {
             let (id, is_own) = (*id, *id == own);
-            let report = if is_own {
-                Some(own_report.clone())
-            } else {
-                self.leader.roster.report(id).filter(|_| is_elected)
-            };
+            let report =
+                if is_own { Some(own_report.clone()) } else { self.roster.report(id).filter(|_| is_elected) };
             let Latency { sync_us, round_trip_us, .. } = self.latency(id);
             let hung_disk = ((is_elected || is_own) && self.has_hung_disk(id)).then(|| HUNG_DISK.to_owned());
             MemberOverview {
@@ -130,7 +127,7 @@ impl Members {
                 max_level: report.as_ref().map(|report| report.max_level),
                 compared: tally.agreed(id),
                 diverged: tally.is_wrong(id)
-                    || self.leader.roster.rolled_back(id).is_some()
+                    || self.roster.rolled_back(id).is_some()
                     || is_own && self.replica.diverged.load(Ordering::Relaxed),
                 trouble: troubles.remove(&id).filter(|_| is_elected && !is_own).or(hung_disk),
                 has_foreign_files: report.as_ref().is_some_and(|report| report.has_foreign_files),
@@ -155,7 +152,7 @@ impl Members {
 
     /// Why a member does not answer this leader, or takes no entries or no snapshot; `None` if all is well.
     pub(super) fn trouble(&self, id: u64) -> Option<String> {
-        let roster = &self.leader.roster;
+        let roster = &self.roster;
         let responds = self.responds(id);
         let unheard = || roster.trouble(id, Purpose::Heartbeats).unwrap_or_else(|| "timed out".into());
         if self.rejects_for_hung_disk(id) {
@@ -183,40 +180,8 @@ impl Members {
     /// The reasons why voters did not answer this node's last request for votes.
     pub(super) fn vote_troubles(&self) -> BTreeSet<String> {
         let membership = self.leader.membership();
-        let trouble = |id| self.leader.roster.trouble(id, Purpose::Votes).map(|why| format!("{id}: {why}"));
+        let trouble = |id| self.roster.trouble(id, Purpose::Votes).map(|why| format!("{id}: {why}"));
         membership.voter_ids().filter_map(trouble).collect()
-    }
-
-    /// This node's report, which travels with each answer to a heartbeat.
-    pub(crate) fn report(&self) -> Report {
-        let memory = &self.leader.batcher.memory;
-        let estimate = memory.estimate();
-        Report {
-            applied: self.replica.applied_index(),
-            max_level: u32::from(self.leader.roster.max_level().0),
-            boot: self.leader.roster.me().boot.into(),
-            checkpoint: self.replica.checkpoints.newest().map(convert::from_checkpoint),
-            asks_to_stop: self.stopping.has_asked.load(Ordering::Relaxed),
-            may_stop: self.stopping.is_granted.load(Ordering::Relaxed),
-            sync_us: self.sync_latency.sync_us(),
-            has_hung_disk: self.sync_latency.is_hung(),
-            has_foreign_files: self.has_foreign_files.load(Ordering::Relaxed),
-            fsync_p99_us: self.sync_latency.p99_us(),
-            out_of_disk: self.leader.batcher.disks.is_out_of_disk(),
-            free_disk_bytes: *self.free_disk_bytes.lock(),
-            log_room_bytes: Some(self.leader.batcher.disks.own_room_bytes()),
-            capacity_bytes: Some(estimate.bytes).filter(|bytes| *bytes < u64::MAX),
-            sole_capacity_bytes: Some(estimate.sole_bytes).filter(|bytes| *bytes != estimate.bytes),
-            advised_bytes: memory.advised_bytes(),
-            spare_bytes: memory.reported_spare_bytes(),
-            version: Some(env!("CARGO_PKG_VERSION").to_owned()),
-            resident_bytes: memory.advised_bytes().map(|_| memory.resident_bytes()),
-            clock_offset_ms: self.clock_offset_ms.load(Ordering::Relaxed),
-            unapplied: self.unapplied.lock().clone(),
-            uplink_error: self.leader.blocked_reason(),
-            is_unwatched: !self.replica.is_watched(),
-            election_max_ms: Some(self.raft.config().election_timeout_max),
-        }
     }
 
     /// The cluster as the leader sees it. If the leader does not answer, the cluster as this node sees it.
@@ -256,7 +221,7 @@ impl Members {
 
     /// Waits for a call to a member. Gives it up early if the leader has had no answer from that member for a while.
     pub(crate) async fn unless_absent<T>(&self, node: u64, call: impl Future<Output = T>) -> Option<T> {
-        if node == self.leader.node {
+        if node == self.node {
             return Some(call.await);
         }
         let is_absent = boxed(async move {
@@ -271,13 +236,35 @@ impl Members {
         }
     }
 
+    /// Responds to a node that asks whether it is still a member. The response is certain only if this node leads and a
+    /// quorum confirms that.
+    pub(crate) async fn handle_membership_query(
+        &self,
+        barrier: &Arc<ReadBarrier>,
+        asked: MembershipQuery,
+    ) -> MembershipReply {
+        let nothing = MembershipReply { gone: false, replaced: false };
+        let me = self.roster.me();
+        if u128::from(asked.cluster) != me.cluster || !matches!(self.leader.route(), Some(Route::Here(_))) {
+            return nothing;
+        }
+        if barrier.wait(false, Instant::now() + CONFIRM_TIMEOUT).await.is_err() {
+            return nothing;
+        }
+        let applied = self.replica.applied.lock();
+        let member = applied.membership.get_node(&asked.node);
+        let gone = member.is_none_or(|member| member.incarnation != u128::from(asked.incarnation));
+        let replaced = applied.membership.nodes().any(|(_, member)| *member.advertise == asked.name);
+        MembershipReply { gone, replaced: gone && replaced }
+    }
+
     /// As the leader: compares the states of the members by their hashes, and takes wrong members out of
     /// service.
     pub(crate) async fn compare_states(&self) {
         let Ok(effective) = self.effective().await else { return };
-        let own = self.leader.node;
+        let own = self.node;
         for (id, _) in effective.nodes() {
-            if let Some(index) = self.leader.roster.rolled_back(*id) {
+            if let Some(index) = self.roster.rolled_back(*id) {
                 self.send_diverged(*id, Diverged { index, rolled_back: true }).await;
             }
         }
@@ -287,7 +274,7 @@ impl Members {
                 tally.add(own, checkpoint);
             }
             for (id, _) in effective.nodes().filter(|(id, _)| **id != own) {
-                let report = self.leader.roster.report(*id);
+                let report = self.roster.report(*id);
                 if let Some(checkpoint) = report.and_then(|report| report.checkpoint) {
                     tally.add(*id, convert::checkpoint(checkpoint));
                 }
@@ -310,7 +297,7 @@ impl Members {
     }
 
     async fn send_diverged(&self, node: u64, what: Diverged) {
-        if let Some(handle) = self.leader.roster.handle(node) {
+        if let Some(handle) = self.roster.handle(node) {
             // If the message is lost, the next comparison sends it again.
             let _ = handle.call(PeerRequest::Diverged(what), DIVERGED_TIMEOUT).await;
         }
@@ -378,25 +365,4 @@ impl From<MemberOverview> for MemberStatus {
             free_disk_bytes: member.free_disk_bytes,
         }
     }
-}
-
-/// Answers a node that asks whether it is still a member. The answer is certain only if this node leads and a
-/// quorum confirms that.
-pub(crate) async fn answer_membership_query(
-    barrier: &Arc<ReadBarrier>,
-    asked: MembershipQuery,
-) -> MembershipReply {
-    let nothing = MembershipReply { gone: false, replaced: false };
-    let me = barrier.leader.roster.me();
-    if u128::from(asked.cluster) != me.cluster || !matches!(barrier.leader.route(), Some(Route::Here(_))) {
-        return nothing;
-    }
-    if barrier.wait(false, Instant::now() + CONFIRM_TIMEOUT).await.is_err() {
-        return nothing;
-    }
-    let applied = barrier.replica.applied.lock();
-    let member = applied.membership.get_node(&asked.node);
-    let gone = member.is_none_or(|member| member.incarnation != u128::from(asked.incarnation));
-    let replaced = applied.membership.nodes().any(|(_, member)| *member.advertise == asked.name);
-    MembershipReply { gone, replaced: gone && replaced }
 }

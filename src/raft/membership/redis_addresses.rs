@@ -29,7 +29,7 @@ impl Members {
             .is_some_and(|member| member.incarnation == u128::from(from.incarnation));
         if let Some(address) = address.filter(|address| address.is_empty() || check_address(address).is_ok())
             && is_member
-            && from.node != self.leader.node
+            && from.node != self.node
         {
             self.redis_addresses.lock().insert(from.node, address);
         }
@@ -37,10 +37,10 @@ impl Members {
 
     /// Exchanges addresses with all present and future members. Returns when the raft core has stopped.
     pub(crate) async fn exchange_redis_addresses(&self, address: String) {
-        let own = self.leader.node;
+        let own = self.node;
         self.redis_addresses.lock().insert(own, address);
         let mut greeted = BTreeSet::from([own]);
-        let mut roles = self.leader.roles.subscribe();
+        let mut roles = self.roles.subscribe();
         loop {
             let membership = self.leader.membership();
             let is_member = |node: &u64| *node == own || membership.get_node(node).is_some();
@@ -57,7 +57,7 @@ impl Members {
 
     /// Returns `node` if that member has responded.
     async fn greet(&self, node: u64, member: &Member) -> Option<u64> {
-        let roster = &self.leader.roster;
+        let roster = &self.roster;
         // A link of its own: followers need no lasting connections to each other.
         let link = roster.link_to(&member.advertise).ok()?;
         let envelope = roster.me().to(node, member.incarnation, self.replica.level().0);

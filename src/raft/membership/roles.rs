@@ -59,7 +59,7 @@ impl Members {
         effective: &StoredMembership,
         metrics: &RaftMetrics<TypeConfig>,
     ) -> Option<(u64, u64)> {
-        let own = self.leader.node;
+        let own = self.node;
         let is_silent = |id: u64| id != own && self.silent_for(id) >= self.config.replace_after;
         let is_current = |id: u64| id == own || self.is_present(id) && self.has_caught_up(metrics, id);
         effective.nodes().filter(|(old, _)| is_silent(**old)).find_map(|(old, lost)| {
@@ -95,7 +95,7 @@ impl Members {
         if setting > 0 && voters.len() > setting {
             // Demote the voter that is missed least: a silent one, or else the youngest. Never the leader
             // itself.
-            let others = voters.iter().copied().filter(|id| *id != self.leader.node);
+            let others = voters.iter().copied().filter(|id| *id != self.node);
             let Some(demoted) = others.max_by_key(|id| (!self.is_present(*id), *id)) else { return Ok(()) };
             self.change(ChangeMembers::RemoveVoters(BTreeSet::from([demoted])), true).await?;
             tracing::info!(

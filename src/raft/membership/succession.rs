@@ -36,7 +36,7 @@ impl Members {
             return None;
         }
         let candidates = metrics.membership_config.voter_ids().filter(|node| {
-            *node != self.leader.node
+            *node != self.node
                 && voters.contains(node)
                 && only.is_none_or(|only| only == *node)
                 && self.is_present(*node)
@@ -66,10 +66,10 @@ impl Members {
     }
 
     async fn stores_vote(&self, node: u64, timeout: Duration) -> bool {
-        if node == self.leader.node {
+        if node == self.node {
             return self.log.rewrite_vote().await;
         }
-        let Some(handle) = self.leader.roster.handle(node) else { return false };
+        let Some(handle) = self.roster.handle(node) else { return false };
         let response = handle.ask(PeerRequest::SyncLog(SyncLog { rewrites_vote: true }), timeout).await;
         matches!(response, Ok(PeerResponse::Accepted(reply)) if reply.is_accepted)
     }
@@ -77,7 +77,7 @@ impl Members {
     /// The reason why leadership cannot move to `to`, or to any other voter.
     pub(super) fn transfer_refusal(&self, to: Option<u64>) -> ClusterError {
         let membership = self.leader.membership();
-        let voters = || membership.voter_ids().filter(|voter| *voter != self.leader.node);
+        let voters = || membership.voter_ids().filter(|voter| *voter != self.node);
         let has_candidate = self.pick_successor(to, &membership.voter_ids().collect()).is_some();
         let refused = |what: &str| ClusterError::Refused(what.into());
         let unreachable = |what: &str| ClusterError::Unreachable(what.into());

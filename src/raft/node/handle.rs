@@ -1,65 +1,44 @@
-//! [`Node`], the handle through which the service floor writes, reads and administers.
+//! [`Node`]: the handle through which the service writes, reads and administers.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use tokio::time::{Instant, timeout_at};
+use tokio::runtime::Handle;
+use tokio::time::Instant;
 
-use super::backup::Backup;
-use super::group::Group;
-use super::host::Host;
+use super::dumps::Dumps;
+use super::peers::Peers;
+use super::reporter::Reporter;
+use super::shutdown::Shutdown;
+use super::waiters::Waiters;
+use super::writes::Writes;
 use crate::engine::store::KeyScan;
-use crate::model::{Answer, Found, Key, Outcome, Principal, Query, Settings, Timestamp, Touch, Transaction};
+use crate::model::{Answer, Key, Outcome, Principal, Query, Settings, Timestamp, Transaction};
 use crate::platform::boxed::boxed;
-use crate::platform::telemetry::trace::{self, Span};
 use crate::raft::feed::Gone;
-use crate::raft::membership::TRANSFER_TIMEOUT;
-use crate::raft::peer::message::{Notes, PeerRequest};
+use crate::raft::health::Health;
+use crate::raft::listing::Listings;
+use crate::raft::membership::{LocalReport, Members};
 use crate::raft::pending::WriteOptions;
-use crate::raft::read::{AllKeys, Route};
-use crate::raft::replica::Memento;
+use crate::raft::read::{Consistency, Contact, LeaderTracker, Read, Reads};
+use crate::raft::replica::{EventFeed, Replica};
 use crate::raft::status::{Compaction, Taken};
+use crate::raft::tasks::{Backup, Backups, Compactor, FloorRaise, MemoryWatch};
+use crate::raft::time::ClusterTime;
+use crate::raft::write::Rounds;
 use crate::raft::{AdminError, Failure, ReadError, Reply, WriteError};
+use crate::storage::directory::Directory;
+use crate::storage::wal::Identity;
 
 /// How long a backup waits for this node to catch up with all acknowledged writes.
 const BACKUP_BARRIER_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// How long a follower waits for the leader to accept a request for an empty entry.
-const TICK_REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
-
-/// How fresh the answer to a read is.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Consistency {
-    /// The read sees every write that was acknowledged before it. A quorum confirms the leader first.
-    #[default]
-    Linearizable,
-    /// As `Linearizable`, but a lease replaces the round trip. This holds as long as the members'
-    /// clocks run at about the same rate.
-    Lease,
-    /// The read sees the store of this node as it is, which may be behind.
-    Stale,
-}
-
-/// An answer, and the cluster time from which remaining times to live are counted.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Read {
-    /// The answer.
-    pub answer: Answer,
-    /// Cluster time of the answer. A key whose deadline is at or before this time counts as absent in the
-    /// answer.
-    pub now: Timestamp,
-}
-
-/// A running member of a cluster. Clones are cheap and name the same node.
+/// A running member of a cluster.
 ///
 /// Any node serves any request. A follower forwards writes to the leader, and asks the leader which log index
 /// a linearizable read must wait for.
 ///
-/// ```text
-///   service ---> Node ---+--- Host    once a process: data directory, log on disk, listener for peers, tasks
-///                        +--- Group   core, replica, batcher, read barrier, snapshots
-/// ```
+/// It holds an owner for each job, such as `Writes` or `Compactor`, and has no state of its own.
 ///
 /// Invariants:
 ///
@@ -78,15 +57,86 @@ pub struct Read {
 /// let read = node.read(&principal, &query, Consistency::Linearizable, deadline).await?;
 /// node.close().await?;                                        // hands over leadership, flushes the log
 /// ```
-#[derive(Clone)]
 pub struct Node {
-    /// Everything that the process has once.
-    pub(super) host: Arc<Host>,
-    /// The raft group that holds all keys.
-    pub(super) group: Arc<Group>,
+    pub(super) identity: Identity,
+    /// A random number that tells this process from all others.
+    pub(super) boot: u64,
+    pub(super) directory: Directory,
+    /// The runtime of raft. Callers may run on another one.
+    pub(super) runtime: Handle,
+    pub(super) health: Arc<Health>,
+    pub(super) replica: Arc<Replica>,
+    pub(super) time: Arc<ClusterTime>,
+    pub(super) leader: Arc<LeaderTracker>,
+    pub(super) members: Arc<Members>,
+
+    pub(super) writes: Arc<Writes>,
+    pub(super) reads: Arc<Reads>,
+    pub(super) listings: Arc<Listings>,
+    pub(super) waiters: Waiters,
+    pub(super) feed: EventFeed,
+    pub(super) rounds: Arc<Rounds>,
+    pub(super) peers: Peers,
+    pub(super) contact: Arc<Contact>,
+    pub(super) report: Arc<LocalReport>,
+    pub(super) memory: Arc<MemoryWatch>,
+    pub(super) compactor: Arc<Compactor>,
+    pub(super) dumps: Dumps,
+    pub(super) backups: Arc<Backups>,
+    pub(super) floor: Arc<FloorRaise>,
+    pub(super) reporter: Reporter,
+    pub(super) shutdown: Shutdown,
 }
 
 impl Node {
+    pub(crate) fn writes(&self) -> &Writes {
+        &self.writes
+    }
+
+    pub(crate) fn reads(&self) -> &Reads {
+        &self.reads
+    }
+
+    pub(crate) fn listings(&self) -> &Listings {
+        &self.listings
+    }
+
+    pub(crate) fn waiters(&self) -> &Waiters {
+        &self.waiters
+    }
+
+    pub(crate) fn feed(&self) -> &EventFeed {
+        &self.feed
+    }
+
+    pub(crate) fn rounds(&self) -> &Rounds {
+        &self.rounds
+    }
+
+    pub(crate) fn peers(&self) -> &Peers {
+        &self.peers
+    }
+
+    pub(crate) fn contact(&self) -> &Contact {
+        &self.contact
+    }
+
+    pub(crate) fn report(&self) -> &LocalReport {
+        &self.report
+    }
+
+    pub(crate) fn memory(&self) -> &MemoryWatch {
+        &self.memory
+    }
+
+    pub(crate) fn compactor(&self) -> &Arc<Compactor> {
+        &self.compactor
+    }
+
+    pub(crate) fn dumps(&self) -> &Dumps {
+        &self.dumps
+    }
+
     /// Applies a transaction and returns one outcome for each command, in order.
     ///
     /// # Errors
@@ -121,8 +171,8 @@ impl Node {
         reads: Vec<(usize, Query)>,
         options: &WriteOptions<'_>,
     ) -> Result<Reply, WriteError> {
-        let reply = self.writes().propose(transaction, reads, options).await?;
-        reply.answers.iter().for_each(|answer| self.note_use(answer));
+        let reply = self.writes.propose(transaction, reads, options).await?;
+        reply.answers.iter().for_each(|answer| self.reads.note_use(answer));
         Ok(reply)
     }
 
@@ -139,7 +189,7 @@ impl Node {
         deadline: Instant,
     ) -> Result<Read, ReadError> {
         let read = self.peek(principal, query, consistency, deadline).await?;
-        self.note_use(&read.answer);
+        self.reads.note_use(&read.answer);
         Ok(read)
     }
 
@@ -153,18 +203,16 @@ impl Node {
     ) -> Result<Read, ReadError> {
         if let Some(scan) = KeyScan::from_query(query) {
             // Rare paths are boxed: callers move this future for every GET, and it is as large as its largest path.
-            let (page, now) = boxed(self.list(principal, &scan, consistency, deadline)).await?;
+            let (page, now) = boxed(self.listings.list(principal, &scan, consistency, deadline)).await?;
             return Ok(Read {
                 answer: page.map_or_else(Answer::Denied, |page| Answer::Page(page.into())),
                 now,
             });
         }
-        let stamp = self.begin_read(consistency, deadline).await?;
-        self.read_settled((principal, query), consistency, stamp, deadline).await
+        self.reads.peek(principal, query, consistency, deadline).await
     }
 
-    /// As [`Node::peek`], but a read lease may pass over entries that write other keys. The time of an answer without
-    /// deadlines can then be that of an older entry.
+    /// As [`Node::peek`], but a read lease may pass over entries that write other keys.
     pub(crate) async fn peek_keys(
         &self,
         principal: &Principal,
@@ -175,164 +223,22 @@ impl Node {
         if matches!(query, Query::Scan { .. }) {
             return boxed(self.peek(principal, query, consistency, deadline)).await;
         }
-        let stamp = match self.leased_stamp(consistency, &|test| all_keys(query, test)) {
-            None if consistency != Consistency::Stale && self.is_current() => None,
-            None => self.begin_read(consistency, deadline).await?,
-            leased => leased,
-        };
-        match self.read_store((principal, query), consistency, stamp)? {
-            (read, None) => Ok(read),
-            _ => boxed(self.read_settled((principal, query), consistency, stamp, deadline)).await,
-        }
-    }
-
-    /// Whether a read needs no barrier, and no span for one.
-    fn is_current(&self) -> bool {
-        self.serves_reads() && self.group.barrier.is_passed_alone() && trace::current().is_none()
-    }
-
-    /// The cluster time of a read that this follower's read lease covers.
-    pub(super) fn leased_stamp(&self, consistency: Consistency, all_keys: AllKeys<'_>) -> Option<Timestamp> {
-        (consistency == Consistency::Lease && self.serves_reads())
-            .then(|| self.group.read_lease.admit(all_keys))?
-    }
-
-    fn serves_reads(&self) -> bool {
-        !self.host.closing.load(Ordering::Relaxed) && !self.group.replica.diverged.load(Ordering::Relaxed)
-    }
-
-    /// Checks that this node serves reads, and passes the barrier.
-    pub(super) async fn begin_read(
-        &self,
-        consistency: Consistency,
-        deadline: Instant,
-    ) -> Result<Option<Timestamp>, ReadError> {
-        if !self.serves_reads() {
-            return Err(ReadError::Unavailable);
-        }
-        let _confirming = trace::current().and_then(|request| Span::child("barrier", request));
-        self.barrier(consistency, deadline).await
-    }
-
-    /// Reads the store. If a deadline in the answer has passed on the leader's clock but not yet in the
-    /// store, waits until the store has removed that key, and reads again.
-    async fn read_settled(
-        &self,
-        asked: (&Principal, &Query),
-        consistency: Consistency,
-        stamp: Option<Timestamp>,
-        deadline: Instant,
-    ) -> Result<Read, ReadError> {
-        // A loop, because a write in the meantime may bring a deadline that passes at once.
-        loop {
-            match self.read_store(asked, consistency, stamp)? {
-                (read, None) => return Ok(read),
-                (_, Some(passed)) => boxed(self.wait_for_expiry(passed, deadline)).await?,
-            }
-        }
-    }
-
-    /// Waits until the store of this node is fresh enough for a read with that consistency. Returns the
-    /// leader's cluster time, if the leader was asked.
-    ///
-    /// # Errors
-    /// As [`Node::read`].
-    pub(crate) async fn barrier(
-        &self,
-        consistency: Consistency,
-        deadline: Instant,
-    ) -> Result<Option<Timestamp>, ReadError> {
-        if consistency == Consistency::Stale {
-            return Ok(None);
-        }
-        if let Some(stamp) = self.leased_stamp(consistency, &|_| false) {
-            return Ok(Some(stamp));
-        }
-        self.group.barrier.wait(consistency == Consistency::Lease, deadline).await
+        self.reads.peek_keys(principal, query, consistency, deadline).await
     }
 
     /// Cluster time, as far as this node knows it; 0 before it has heard of any.
     pub fn now(&self) -> Timestamp {
-        self.group.time.now()
+        self.time.now()
     }
 
     /// The replicated settings, as this node has applied them.
     pub fn settings(&self) -> Settings {
-        self.group.replica.store.read().settings()
-    }
-
-    /// Reads the store once. `stamp` is the leader's time at the barrier; `None` where this node's own clock
-    /// counts. The result's `now` may be ahead of the time in the store: see [`Node::read_settled`]. An answer
-    /// without deadlines costs no look at a clock. Also returns the latest passed deadline that the store has to reach first.
-    fn read_store(
-        &self,
-        (principal, query): (&Principal, &Query),
-        consistency: Consistency,
-        stamp: Option<Timestamp>,
-    ) -> Result<(Read, Option<Timestamp>), ReadError> {
-        let store = self.group.replica.readable().ok_or(ReadError::Unavailable)?;
-        let state_now = store.now();
-        let presence_at = match consistency {
-            Consistency::Linearizable | Consistency::Lease => state_now,
-            Consistency::Stale => state_now.max(self.group.time.now()),
-        };
-        let answer = store.read_for(principal, presence_at, query);
-        let passed_end = store.passed_end_in(query, || stamp.unwrap_or_else(|| self.group.time.now()));
-        drop(store);
-        if !has_deadline(&answer) {
-            let passed = passed_end.filter(|_| consistency != Consistency::Stale);
-            return Ok((Read { answer, now: state_now }, passed));
-        }
-        if consistency == Consistency::Stale {
-            return Ok((Read { answer, now: state_now.max(self.group.time.now()) }, None));
-        }
-        let now = state_now.max(stamp.unwrap_or_else(|| self.group.time.now()));
-        let passed = passed_deadline(&answer, now).max(passed_end);
-        Ok((Read { answer, now }, passed))
-    }
-
-    /// Waits until the time in the store has reached `passed`, a deadline that has passed on the leader's
-    /// clock. Asks for an empty entry, which moves the store's time on. One entry serves all readers that
-    /// wait, and from then on the key stays absent.
-    pub(super) async fn wait_for_expiry(
-        &self,
-        passed: Timestamp,
-        deadline: Instant,
-    ) -> Result<(), ReadError> {
-        match self.group.leader.route() {
-            Some(Route::Here(_)) | None => self.group.batcher.tick(),
-            Some(Route::There(_, handle)) => {
-                let notes = Notes { tick: true, ..Notes::default() };
-                // If the request is lost, the leader's own sweep moves time on a little later.
-                self.group
-                    .leader
-                    .unless_deposed(handle.ask(PeerRequest::Notes(notes), TICK_REQUEST_TIMEOUT))
-                    .await;
-            }
-        }
-        let reached = self.group.replica.wait_until(|replica| replica.now() >= passed);
-        timeout_at(deadline, reached).await.map_err(|_| ReadError::Timeout)
-    }
-
-    /// Notes the use of the values in an answer, for the LRU order.
-    pub(crate) fn note_use(&self, answer: &Answer) {
-        match answer {
-            Answer::Value(Some(found)) | Answer::Collection(found) if found.slot != Found::ELSEWHERE => {
-                self.group.touches.note(Touch { slot: found.slot, version: found.version });
-            }
-            Answer::Many(answers) => answers.iter().for_each(|answer| self.note_use(answer)),
-            _ => {}
-        }
-    }
-
-    /// How often this node read a value in the last second: an estimate from a sample.
-    pub fn uses(&self, found: &Found) -> u64 {
-        self.group.touches.reads(&Touch { slot: found.slot, version: found.version })
+        self.replica.store.read().settings()
     }
 
     /// Why an absent key was last removed, if this node remembers.
     pub(crate) fn gone(&self, key: &Key) -> Option<Gone> {
-        self.group.replica.removals.find(key)
+        self.replica.removals.find(key)
     }
 
     /// Takes a snapshot now and purges the log up to it.
@@ -340,7 +246,8 @@ impl Node {
     /// # Errors
     /// [`AdminError::Busy`] if another snapshot is under way.
     pub async fn compact(&self) -> Result<Compaction, AdminError> {
-        self.run_snapshot_task(|group| async move { group.compact().await }).await
+        let compactor = Arc::clone(&self.compactor);
+        self.run_snapshot_task(async move { compactor.compact().await }).await
     }
 
     /// Takes a snapshot now. The log stays as it is.
@@ -348,7 +255,8 @@ impl Node {
     /// # Errors
     /// [`AdminError::Busy`] if another snapshot is under way.
     pub async fn snapshot(&self) -> Result<Taken, AdminError> {
-        self.run_snapshot_task(|group| async move { group.snapshot().await }).await
+        let compactor = Arc::clone(&self.compactor);
+        self.run_snapshot_task(async move { compactor.snapshot().await }).await
     }
 
     /// Takes a snapshot for a client to download. Writes go on meanwhile. Waits if another snapshot is under
@@ -361,48 +269,32 @@ impl Node {
     /// [`AdminError::Unavailable`] if no leader confirms in time that this node is current.
     pub async fn backup(&self) -> Result<Backup, AdminError> {
         let deadline = Instant::now() + BACKUP_BARRIER_TIMEOUT;
-        self.begin_read(Consistency::Linearizable, deadline).await.map_err(|_| AdminError::Unavailable)?;
+        self.reads
+            .begin_read(Consistency::Linearizable, deadline)
+            .await
+            .map_err(|_| AdminError::Unavailable)?;
         self.local_backup().await
     }
 
     /// As [`Node::backup`], of the state that this node has applied.
     pub(crate) async fn local_backup(&self) -> Result<Backup, AdminError> {
-        self.run_snapshot_task(|group| async move { group.backup().await }).await
+        let backups = Arc::clone(&self.backups);
+        self.run_snapshot_task(async move { backups.take().await }).await
     }
 
     /// Runs `work` as a task of its own, so that a caller that goes away does not leave it half done.
-    async fn run_snapshot_task<T, F>(&self, work: impl FnOnce(Arc<Group>) -> F) -> Result<T, AdminError>
+    async fn run_snapshot_task<T, F>(&self, work: F) -> Result<T, AdminError>
     where
         T: Send + 'static,
         F: Future<Output = Result<T, AdminError>> + Send + 'static,
     {
-        let task = self.host.runtime.spawn(work(Arc::clone(&self.group)));
+        let task = self.runtime.spawn(work);
         task.await.unwrap_or_else(|error| Err(AdminError::Failed(error.to_string())))
     }
 
     /// Waits until the node cannot go on, because the raft core died or the log failed. Returns the reason.
     pub async fn failed(&self) -> Failure {
-        self.host.health.failed().await
-    }
-
-    /// Transfers leadership to another voter before this node stops, if one can take over in time.
-    pub(super) async fn transfer_before_close(&self) {
-        // A sole voter has no successor.
-        if self.group.batcher.term().is_none() || self.group.leader.is_alone() {
-            return;
-        }
-        let deadline = Instant::now() + TRANSFER_TIMEOUT;
-        match timeout_at(deadline, self.group.members.transfer_leader(None, deadline)).await {
-            Ok(Ok(_)) => {}
-            Ok(Err(error)) => {
-                tracing::info!(%error, "this node did not transfer leadership before stopping")
-            }
-            Err(_) => tracing::info!("this node did not transfer leadership in time before stopping"),
-        }
-        // The next leader commits the entries in flight. Their senders need not settle them if this node responds.
-        while self.group.batcher.pending() > 0 && Instant::now() < deadline {
-            tokio::time::sleep(Duration::from_millis(5)).await;
-        }
+        self.health.failed().await
     }
 
     /// Stops the node: transfers leadership, refuses new requests, stops raft, flushes and closes the log,
@@ -410,70 +302,7 @@ impl Node {
     ///
     /// # Errors
     /// [`Failure::Log`] if the log did not close cleanly. Writes that were not synced may be lost.
-    pub async fn close(self) -> Result<(), Failure> {
-        let Node { host, group } = &self;
-        group.read_lease.resign().await;
-        self.transfer_before_close().await;
-        host.closing.store(true, Ordering::Relaxed);
-        group.batcher.close();
-        group.forwarder.close();
-        group.batch_forwarder.close();
-        host.wal.give_up_waiting();
-        group.snapshots.close().await;
-        host.stop_tasks().await;
-        if let Err(error) = group.raft.shutdown().await {
-            tracing::warn!(%error, "the raft core did not stop cleanly");
-        }
-        group.replica.abandon();
-        let time_note = Arc::clone(&group.time_note);
-        let is_alone = self.peer_addresses().len() == 1;
-        let (directory, cluster) = (host.directory.clone(), host.identity.cluster);
-        let replica = Arc::clone(&group.replica);
-        let snapshot = group.snapshots.current().and_then(|snapshot| snapshot.meta.last_log_id);
-        let leave_notes = move || {
-            time_note.write(Duration::from_millis(1));
-            snapshot.inspect(|snapshot| Memento::write(&directory, cluster, snapshot, &replica));
-        };
-        host.close(is_alone, leave_notes).await
+    pub async fn close(self: Arc<Self>) -> Result<(), Failure> {
+        self.shutdown.close().await
     }
 }
-
-/// Whether the answer to a query depends only on keys that pass the test.
-fn all_keys(query: &Query, test: &dyn Fn(&Key) -> bool) -> bool {
-    match query {
-        Query::Get(key) | Query::Describe(key) => test(key),
-        Query::Many(queries) => queries.iter().all(|query| all_keys(query, test)),
-        Query::Scan { .. } => false,
-    }
-}
-
-/// The latest deadline in the answer that has passed at `now`.
-fn passed_deadline(answer: &Answer, now: Timestamp) -> Option<Timestamp> {
-    let mut last = None;
-    each_deadline(answer, &mut |deadline| {
-        if deadline <= now {
-            last = last.max(Some(deadline));
-        }
-    });
-    last
-}
-
-fn has_deadline(answer: &Answer) -> bool {
-    let mut any = false;
-    each_deadline(answer, &mut |_| any = true);
-    any
-}
-
-fn each_deadline(answer: &Answer, visit: &mut dyn FnMut(Timestamp)) {
-    match answer {
-        Answer::Value(found) => found.iter().filter_map(|found| found.deadline).for_each(visit),
-        Answer::Collection(found) => found.deadline.into_iter().for_each(visit),
-        Answer::Item(item) => item.iter().filter_map(|item| item.deadline).for_each(visit),
-        Answer::Page(page) => page.items.iter().filter_map(|item| item.deadline).for_each(visit),
-        Answer::Many(answers) => answers.iter().for_each(|answer| each_deadline(answer, visit)),
-        Answer::Denied(_) => {}
-    }
-}
-
-#[cfg(test)]
-mod tests;

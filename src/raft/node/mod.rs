@@ -1,57 +1,32 @@
-//! The running node: its start, its own tasks, and its stop.
+//! The running node: its start, its handle for the service, and its stop.
 //!
 //! ```text
-//! handle: Node ---+--- host: once a process          data directory, log, tasks, certificates, health
-//!                 +--- group: once a raft group      core, batcher, read barrier, members, time, snapshots
-//!
-//! open -> peer_setup -> start -> core                 the start, step by step
-//! maintenance, compaction, disk_relief, leadership    background work of a group
-//! elections                                           the timers of heartbeats and campaigns
-//! epochs                                              keeps versions and positions unique after lost writes
-//! removal_watch                                       ends a node that is no longer a member
+//! open -> peer_setup -> start -> core -> assembly -> jobs -> handle: Node -> shutdown
 //! ```
 
+mod absences;
 mod accounts;
-mod backup;
+mod assembly;
 mod clocks;
-mod commands;
-mod compaction;
 mod core;
-mod disk_relief;
 mod dumps;
-mod elections;
-mod epochs;
-mod feed;
-mod floor;
-mod group;
 mod handle;
-mod health;
-mod host;
-mod indexes;
-mod lag;
-mod leadership;
-mod maintenance;
-mod memory;
+mod jobs;
 mod open;
 mod operations;
-mod order;
 mod parked;
 mod peer_setup;
 mod peers;
-mod quorum_disks;
 mod readings;
-mod removal_watch;
-mod resize;
-mod saves;
-mod scan;
-mod scripts;
+mod reporter;
 mod shard;
-mod snapshot_policy;
+mod shutdown;
 mod start;
 mod status;
+#[cfg(test)]
+mod tests;
 mod waiters;
 mod writes;
 
-pub use backup::Backup;
-pub use handle::{Consistency, Node, Read};
+pub use handle::Node;
 pub(crate) use parked::{Parked, Unparked};

@@ -2,24 +2,23 @@
 //!
 //! ```text
 //! lock -> listen to peers -> identity (a new node joins or creates a cluster)
-//!   -> snapshot -> log -> raft group
+//!   -> snapshot -> log -> raft and the tasks
 //! ```
 //!
-//! The start of the raft group is in [`start`](super::start).
+//! The last step is in [`start`](super::start).
 
 use std::sync::Arc;
 
 use tokio::time::Instant;
 
-use super::group::Group;
 use super::handle::Node;
-use super::host::Host;
 use super::peer_setup::PeerSetup;
-use super::start::FAILED_START_TIMEOUT;
+use super::start::{FAILED_START_TIMEOUT, start};
 use crate::model::ShardId;
 use crate::raft::membership::{Formation, await_invitation};
 use crate::raft::options::off_runtime;
-use crate::raft::recovery::{Beginning, Claimed, Recovered, claim, recover_node};
+use crate::raft::parts::Parts;
+use crate::raft::recovery::{Beginning, Claimed, claim, recover_node};
 use crate::raft::{Motive, OpenError, Options, Transport};
 use crate::storage::wal;
 
@@ -31,7 +30,7 @@ impl Node {
     ///
     /// # Errors
     /// See [`OpenError`]. A directory that is refused keeps its log and its snapshots unchanged.
-    pub async fn open(options: Options) -> Result<Node, OpenError> {
+    pub async fn open(options: Options) -> Result<Arc<Node>, OpenError> {
         Node::open_over(options, None).await
     }
 
@@ -42,40 +41,44 @@ impl Node {
     pub async fn open_over(
         options: Options,
         transport: Option<Arc<dyn Transport>>,
-    ) -> Result<Node, OpenError> {
-        let options = Arc::new(options);
-        let mut claimed = blocking(&options, claim).await?;
-        if let Some(unclean) = claimed.unclean.take_if(|_| !options.peer.has_others()) {
-            return Err(unclean.error);
-        }
-        let peers = PeerSetup::listen(&options, &claimed, transport).await?;
-        let tasks = peers.tasks.clone();
-        let opened = enter(&options, claimed, peers).await;
-        if opened.is_err() {
-            // Frees the address for the next try.
-            tasks.stop(Instant::now() + FAILED_START_TIMEOUT).await;
-        }
-        opened
+    ) -> Result<Arc<Node>, OpenError> {
+        open(options, transport).await.map(|(node, _)| Arc::new(node))
     }
 }
 
+/// Returns the node with the parts that it was made of.
+pub(super) async fn open(
+    options: Options,
+    transport: Option<Arc<dyn Transport>>,
+) -> Result<(Node, Parts), OpenError> {
+    let options = Arc::new(options);
+    let mut claimed = blocking(&options, claim).await?;
+    if let Some(unclean) = claimed.unclean.take_if(|_| !options.peer.has_others()) {
+        return Err(unclean.error);
+    }
+    let peers = PeerSetup::listen(&options, &claimed, transport).await?;
+    let tasks = peers.tasks.clone();
+    let opened = enter(&options, claimed, peers).await;
+    if opened.is_err() {
+        // Frees the address for the next try.
+        tasks.stop(Instant::now() + FAILED_START_TIMEOUT).await;
+    }
+    opened
+}
+
 /// Brings a new node into a cluster, and starts the node.
-async fn enter(options: &Arc<Options>, claimed: Claimed, peers: PeerSetup) -> Result<Node, OpenError> {
+async fn enter(
+    options: &Arc<Options>,
+    claimed: Claimed,
+    peers: PeerSetup,
+) -> Result<(Node, Parts), OpenError> {
     let identity = match claimed.known {
         Some(identity) => identity,
         None => form(options, &claimed, &peers).await?,
     };
     let recovered = blocking(options, move |options| recover_node(options, claimed, identity)).await?;
     peers.bootstrap.entered(identity.cluster);
-    let Recovered { directory, lock, wal, log, folder, recovery, rewind } = recovered;
-    let host = Arc::new(Host::new(options, identity, (directory, lock), wal, rewind, &peers));
-    match Group::start(options, &host, (log, folder, recovery), peers).await {
-        Ok(group) => Ok(Node { host, group }),
-        Err(error) => {
-            host.unlock();
-            Err(error)
-        }
-    }
+    start(options, identity, recovered, peers).await
 }
 
 /// Creates a cluster with the seeds, or joins theirs.

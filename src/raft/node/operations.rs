@@ -2,17 +2,16 @@
 
 use std::future::Future;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use tokio::time::Instant;
 
 use super::handle::Node;
-use super::removal_watch::retire;
 use crate::model::{Level, NodeId};
 use crate::platform::boxed::{boxed, spawn_blocking};
 use crate::raft::membership::{Cluster, Latencies, Members};
 use crate::raft::peer::message::AdminTask;
+use crate::raft::tasks::retire;
 use crate::raft::{ClusterError, OpenError, Retired};
 use crate::storage::directory::Directory;
 
@@ -23,12 +22,12 @@ impl Node {
     }
 
     pub(crate) async fn cluster_with_latencies(&self) -> (Cluster, Latencies) {
-        boxed(self.group.members.cluster()).await
+        boxed(self.members.cluster()).await
     }
 
     /// Lets the only member start by itself after a power cut. Call this only for a node without a peer listener.
     pub(crate) fn mark_standalone(&self) -> Result<(), OpenError> {
-        if self.peer_addresses().len() == 1 { self.host.directory.mark_standalone() } else { Ok(()) }
+        if self.peer_addresses().len() == 1 { self.directory.mark_standalone() } else { Ok(()) }
     }
 
     /// Waits for the time of a drain, and transfers leadership meanwhile. Clients that follow the leader need a new one
@@ -36,7 +35,7 @@ impl Node {
     pub(crate) async fn drain(&self, time: Duration) {
         let end = Instant::now() + time;
         if !time.is_zero() {
-            _ = tokio::time::timeout_at(end, boxed(self.transfer_before_close())).await;
+            _ = tokio::time::timeout_at(end, boxed(self.shutdown.transfer_before_close())).await;
         }
         tokio::time::sleep_until(end).await;
     }
@@ -84,20 +83,22 @@ impl Node {
     /// Leaves the cluster for good. The node then ends with
     /// [`Failure::Retired`](crate::raft::Failure::Retired). At its next start it joins as a new member.
     pub async fn leave(&self, deadline: Instant) -> Result<(), ClusterError> {
-        let host = Arc::clone(&self.host);
-        let members = Arc::clone(&self.group.members);
+        let own = self.identity.node;
+        let directory = self.directory.clone();
+        let health = Arc::clone(&self.health);
+        let members = Arc::clone(&self.members);
         self.run_cluster_task(async move {
-            on_disk(&host.directory, Directory::begin_leaving).await?;
-            match members.administer(AdminTask::Remove(host.identity.node), deadline).await {
+            on_disk(&directory, Directory::begin_leaving).await?;
+            match members.administer(AdminTask::Remove(own), deadline).await {
                 Ok(_) | Err(ClusterError::NoSuchMember) => {
-                    retire(&host, Retired::Left).await;
+                    retire(&directory, &health, Retired::Left).await;
                     Ok(())
                 }
                 // The removal may still happen. The mark in the directory then shows that the node wanted to
                 // leave.
                 Err(error @ ClusterError::Unknown(_)) => Err(error),
                 Err(error) => {
-                    on_disk(&host.directory, Directory::cancel_leaving).await?;
+                    on_disk(&directory, Directory::cancel_leaving).await?;
                     Err(error)
                 }
             }
@@ -108,24 +109,23 @@ impl Node {
     /// Asks whether the other members keep a quorum when this node stops. From now on they prefer others as
     /// leader. If this node leads, it transfers leadership once it may stop.
     pub async fn ask_to_stop(&self, deadline: Instant) -> Result<(), ClusterError> {
-        let own = self.host.identity.node;
-        let members = Arc::clone(&self.group.members);
-        members.stopping.has_asked.store(true, Ordering::Relaxed);
+        let own = self.identity.node;
+        let members = Arc::clone(&self.members);
+        let leader = Arc::clone(&self.leader);
+        let report = Arc::clone(&self.report);
+        report.stop_request().note_asked();
         let work = self.work_before_stop();
         self.run_cluster_task(async move {
             let granted = match work {
                 Some(work) => Err(ClusterError::Refused(work.to_owned())),
                 None => members.administer(AdminTask::Stop(own), deadline).await,
             };
-            if let Err(ClusterError::Refused(reason)) = &granted
-                && std::mem::replace(&mut *members.stopping.logged_rejection.lock(), reason.clone())
-                    != *reason
-            {
-                tracing::info!(reason, "this node may not stop yet");
+            if let Err(ClusterError::Refused(reason)) = &granted {
+                report.stop_request().log_rejection(reason);
             }
             granted?;
-            members.stopping.is_granted.store(true, Ordering::Relaxed);
-            if members.leader.batcher.term().is_some()
+            report.stop_request().note_granted();
+            if leader.leading_term().is_some()
                 && let Err(error) = members.transfer_leader(None, deadline).await
             {
                 tracing::info!(%error, "this node did not transfer leadership before stopping");
@@ -138,20 +138,22 @@ impl Node {
     /// The work that must end before a stop, because the next container may be smaller. All of it needs a leader.
     fn work_before_stop(&self) -> Option<&'static str> {
         self.contact().leader()?;
-        if self.peers().is_stop_held() {
+        if self.report.stop_request().is_held() {
             return Some("this node first applies the settings of its next pod");
         }
-        let readings = &self.group.replica.readings;
+        let readings = &self.replica.readings;
         let (bytes, max_bytes) = (readings.bytes(), readings.max_bytes());
-        let before = self.group.members.stopping.store_bytes.lock().replace(bytes);
-        if max_bytes > 0 && bytes > max_bytes && before.is_none_or(|before| bytes < before) {
+        let is_shrinking = self.report.stop_request().is_shrinking(bytes);
+        if max_bytes > 0 && bytes > max_bytes && is_shrinking {
             return Some("the store is shrinking to its limit");
         }
-        self.group.needs_smaller_snapshot().then_some("this node first takes a snapshot of its smaller store")
+        self.compactor
+            .needs_smaller_snapshot()
+            .then_some("this node first takes a snapshot of its smaller store")
     }
 
     async fn run_admin_task(&self, task: AdminTask, deadline: Instant) -> Result<NodeId, ClusterError> {
-        let members: Arc<Members> = Arc::clone(&self.group.members);
+        let members: Arc<Members> = Arc::clone(&self.members);
         // Boxed: else the futures of callers nest deeper than the compiler allows in an optimised build.
         let work = boxed(async move { members.administer(task, deadline).await });
         self.run_cluster_task(work).await.map(NodeId)
@@ -162,10 +164,10 @@ impl Node {
         &self,
         work: impl Future<Output = Result<T, ClusterError>> + Send + 'static,
     ) -> Result<T, ClusterError> {
-        if self.host.is_ending() {
+        if self.health.is_ending() {
             return Err(ClusterError::Unavailable);
         }
-        let done = self.host.runtime.spawn(work).await;
+        let done = self.runtime.spawn(work).await;
         done.unwrap_or_else(|error| Err(ClusterError::Unknown(error.to_string())))
     }
 }

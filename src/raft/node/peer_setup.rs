@@ -11,6 +11,7 @@ use crate::raft::inbound::{Dispatcher, Listener};
 use crate::raft::membership::{BootstrapState, PeerName};
 use crate::raft::peer::{Secret, Tls};
 use crate::raft::recovery::Claimed;
+use crate::raft::upcalls::Upcalls;
 use crate::raft::{OpenError, Options, Transport};
 
 /// The time between two reads of the secret and the certificates.
@@ -22,8 +23,9 @@ pub(super) struct PeerSetup {
     pub(super) tls: Option<Arc<Tls>>,
     /// Carries connections; `None` for plain TCP.
     pub(super) transport: Option<Arc<dyn Transport>>,
-    /// Answers other members. It gets the raft group once that has started.
+    /// Responds to other members. It gets the parts of the node once raft has started.
     pub(super) dispatcher: Arc<Dispatcher>,
+    pub(super) upcalls: Arc<Upcalls>,
     pub(super) bootstrap: Arc<BootstrapState>,
     /// A random number that names this process.
     pub(super) boot: u128,
@@ -54,7 +56,8 @@ impl PeerSetup {
         let bound = listener.as_ref().map(|listener| listener.address().to_string());
         let advertise = config.advertise.clone().or(bound).unwrap_or_default();
         let bootstrap = bootstrap(options, claimed, &advertise)?;
-        let dispatcher = Arc::new(Dispatcher::new(Arc::clone(&bootstrap)));
+        let upcalls = Arc::<Upcalls>::default();
+        let dispatcher = Arc::new(Dispatcher::new(Arc::clone(&bootstrap), Arc::clone(&upcalls)));
         let tasks = Tasks::new();
         if let Some(listener) = listener {
             tracing::info!(address = %listener.address(), advertise, "listens to peers");
@@ -64,7 +67,17 @@ impl PeerSetup {
         if config.secret_file.is_some() || tls.is_some() {
             tasks.spawn("peer-files", reload_files(Arc::clone(&secret), tls.clone(), tasks.clone()));
         }
-        Ok(PeerSetup { secret, tls, transport, dispatcher, bootstrap, boot: random_id(), advertise, tasks })
+        Ok(PeerSetup {
+            secret,
+            tls,
+            transport,
+            dispatcher,
+            upcalls,
+            bootstrap,
+            boot: random_id(),
+            advertise,
+            tasks,
+        })
     }
 }
 

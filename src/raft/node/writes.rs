@@ -1,4 +1,4 @@
-//! Takes a write to the leader, and through a change of leader.
+//! [`Writes`]: takes a write to the leader, and through a change of leader.
 //!
 //! ```text
 //! tag -> this node's batcher, or the leader's --+-- response ----------------------> reply
@@ -11,7 +11,7 @@
 //! * A write is sent again only if its last attempt will never be applied.
 //! * The write of another shard has one attempt, with that shard's tag. Its sender settles it at any member.
 //! * No attempt starts after the deadline, or after a wait for a leader during which the client has gone.
-//! * No attempt starts below the [floor](super::floor).
+//! * No attempt starts below the [floor](crate::raft::tasks::FloorRaise).
 
 use std::future::pending;
 use std::pin::{Pin, pin};
@@ -20,19 +20,19 @@ use std::sync::atomic::Ordering;
 
 use tokio::time::{Duration, Instant, sleep, sleep_until, timeout_at};
 
-use super::group::Group;
-use super::handle::Node;
 use super::parked::Parked;
 use crate::engine::commands::{Batch, Replies};
 use crate::model::limits::MAX_ROUND_BYTES;
 use crate::model::{Fence, Level, Query, Tag, Transaction};
 use crate::platform::boxed::boxed;
 use crate::platform::telemetry::trace::Stages;
+use crate::raft::health::Health;
+use crate::raft::parts::Parts;
 use crate::raft::peer::message::{Notes, PeerRequest, decode_replies};
 use crate::raft::pending::{RoundReceiver, WriteOptions};
-use crate::raft::read::Route;
-use crate::raft::replica::{Settlement, Tagged};
-use crate::raft::write::{Write, forward_long};
+use crate::raft::read::{Contact, LeaderTracker, ReadBarrier, Route};
+use crate::raft::replica::{Replica, Settlement, Tagged};
+use crate::raft::write::{Batcher, Forwarder, Write, forward_long};
 use crate::raft::{Reply, WriteError};
 
 /// How often a write past its failover deadline checks the leader.
@@ -69,26 +69,39 @@ impl FromLog for Response {
 }
 
 /// The way of a write to the leader.
-#[derive(Clone, Copy)]
-pub(crate) struct Writes<'a> {
-    group: &'a Group,
+pub(crate) struct Writes {
+    replica: Arc<Replica>,
+    leader: Arc<LeaderTracker>,
+    contact: Arc<Contact>,
+    barrier: Arc<ReadBarrier>,
+    batcher: Arc<Batcher>,
+    health: Arc<Health>,
+    forwarder: Forwarder<Write>,
+    batch_forwarder: Forwarder<Arc<Batch>>,
 }
 
-impl Node {
-    pub(crate) fn writes(&self) -> Writes<'_> {
-        Writes { group: &self.group }
+impl Writes {
+    pub(crate) fn new(parts: &Parts) -> Writes {
+        Writes {
+            replica: parts.core.replica.clone(),
+            leader: parts.leader.clone(),
+            contact: parts.contact.clone(),
+            barrier: parts.barrier.clone(),
+            batcher: parts.batcher.clone(),
+            health: parts.health.clone(),
+            forwarder: Forwarder::new(parts.core.replica.level_cell()),
+            batch_forwarder: Forwarder::new(parts.core.replica.level_cell()),
+        }
     }
-}
 
-impl Writes<'_> {
     /// Proposes the transaction on this node if it leads, and through the leader otherwise.
-    pub(super) async fn propose(
-        self,
+    pub(crate) async fn propose(
+        &self,
         transaction: Arc<Transaction>,
         reads: Vec<(usize, Query)>,
         options: &WriteOptions<'_>,
     ) -> Result<Reply, WriteError> {
-        let Group { batcher, forwarder, .. } = self.group;
+        let Writes { batcher, forwarder, .. } = self;
         if self.is_alone() {
             return batcher.write(transaction, reads, options).await;
         }
@@ -110,23 +123,22 @@ impl Writes<'_> {
     /// Runs a batch in a round of the leader. Returns its replies, and the wait of an attempt that the leader has parked.
     ///
     /// # Errors
-    /// As [`Node::write`].
+    /// As [`Node::write`](super::Node::write).
     pub(crate) async fn evaluate(
-        self,
+        &self,
         batch: Batch,
         options: &WriteOptions<'_>,
     ) -> Result<(Replies, Option<Parked>), WriteError> {
         let (turn, mut tagged) = (batch.terms.turn, None);
         let (replies, later) = self.run_round(Arc::new(batch), options, &mut tagged).await?;
-        let parked = |turn| {
-            Parked::new(turn, later.map(|later| (Arc::clone(&self.group.replica.lines), later)), tagged)
-        };
+        let parked =
+            |turn| Parked::new(turn, later.map(|later| (Arc::clone(&self.replica.lines), later)), tagged);
         let parked = turn.filter(|_| replies.is_parked).map(parked);
         Ok((replies, parked))
     }
 
     async fn run_round(
-        self,
+        &self,
         batch: Arc<Batch>,
         options: &WriteOptions<'_>,
         tagged: &mut Option<Tagged>,
@@ -143,23 +155,23 @@ impl Writes<'_> {
     }
 
     /// Whether this node serves and no other one can lead, so that a write needs no tag and no failover.
-    fn is_alone(self) -> bool {
-        let Group { leader, host, replica, .. } = self.group;
-        leader.is_alone() && !host.is_ending() && !replica.diverged.load(Ordering::Relaxed)
+    fn is_alone(&self) -> bool {
+        let Writes { leader, health, replica, .. } = self;
+        leader.is_alone() && !health.is_ending() && !replica.diverged.load(Ordering::Relaxed)
     }
 
     async fn evaluate_here(
-        self,
+        &self,
         batch: Arc<Batch>,
         options: &WriteOptions<'_>,
     ) -> Result<Response, WriteError> {
-        let mut evaluated = self.group.batcher.evaluate(batch, options, Stages::begin("queue")).await?;
+        let mut evaluated = self.batcher.evaluate(batch, options, Stages::begin("queue")).await?;
         let later = evaluated.later.take();
-        Ok((self.group.barrier.confirm_round(evaluated, options.deadline).await?, later))
+        Ok((self.barrier.confirm_round(evaluated, options.deadline).await?, later))
     }
 
     async fn evaluate_at_leader(
-        self,
+        &self,
         batch: Arc<Batch>,
         options: &WriteOptions<'_>,
         tagged: &mut Option<Tagged>,
@@ -173,11 +185,11 @@ impl Writes<'_> {
                     // The caller then sends the transactions one by one.
                     Route::There(..) if !self.is_understood(&batch, tag) => Err(WriteError::TooLarge),
                     Route::There(_, handle) if batch.size() > MAX_ROUND_BYTES => {
-                        boxed(forward_long(*handle, batch, self.group.replica.level(), options)).await
+                        boxed(forward_long(*handle, batch, self.replica.level(), options)).await
                     }
                     Route::There(id, handle) => {
                         // Boxed, so that the leader moves a smaller future.
-                        boxed(self.group.batch_forwarder.write((id, *handle), batch, options)).await
+                        boxed(self.batch_forwarder.write((id, *handle), batch, options)).await
                     }
                 };
                 Ok((replies?, None))
@@ -187,27 +199,26 @@ impl Writes<'_> {
     }
 
     /// Whether the leader of the tag's term, which alone can propose the batch, keeps its transactions atomic.
-    fn is_understood(self, batch: &Batch, tag: Option<Tag>) -> bool {
-        batch.terms.transactions.is_empty()
-            || tag.is_some_and(|tag| tag.term == self.group.leader.transactions_term.load(Ordering::Relaxed))
+    fn is_understood(&self, batch: &Batch, tag: Option<Tag>) -> bool {
+        batch.terms.transactions.is_empty() || tag.is_some_and(|tag| self.leader.takes_transactions(tag.term))
     }
 
     /// Runs `attempt` with the way to the leader, and waits while there is none. `reads` are the queries within the write.
     /// `tagged` gets the tag of the last attempt.
     async fn at_leader<T: FromLog, F: Future<Output = Result<T, WriteError>>>(
-        self,
+        &self,
         reads: &[(usize, Query)],
         options: &WriteOptions<'_>,
         attempt: impl Fn(Route, Option<Tag>) -> F,
         tagged: &mut Option<Tagged>,
     ) -> Result<T, WriteError> {
-        let Group { leader, replica, .. } = self.group;
+        let Writes { leader, replica, .. } = self;
         let WriteOptions { deadline, failover_deadline, .. } = *options;
         let wait_until = failover_deadline.map_or(deadline, |early| early.min(deadline));
         let started = Instant::now();
         let mut has_repeated = false;
         loop {
-            if self.group.host.is_ending() || replica.diverged.load(Ordering::Relaxed) {
+            if self.health.is_ending() || replica.diverged.load(Ordering::Relaxed) {
                 return Err(WriteError::Unavailable);
             }
             if replica.level() < Level::FLOOR {
@@ -256,15 +267,15 @@ impl Writes<'_> {
         }
     }
 
-    async fn wait_for_floor(self, options: &WriteOptions<'_>, until: Instant) -> Result<(), WriteError> {
-        let raised = self.group.replica.wait_until(|replica| replica.level() >= Level::FLOOR);
+    async fn wait_for_floor(&self, options: &WriteOptions<'_>, until: Instant) -> Result<(), WriteError> {
+        let raised = self.replica.wait_until(|replica| replica.level() >= Level::FLOOR);
         let is_due = timeout_at(until, raised).await.is_ok() && !options.has_client_gone().await;
         if is_due { Ok(()) } else { Err(WriteError::Unavailable) }
     }
 
     /// Waits for the only attempt of another shard's write.
     async fn relay<T>(
-        self,
+        &self,
         tag: Tag,
         failover_deadline: Option<Instant>,
         attempt: impl Future<Output = Result<T, WriteError>>,
@@ -278,23 +289,23 @@ impl Writes<'_> {
     }
 
     /// The term for the tags of other shards, and an index that their next writes will follow. `None` below the floor.
-    pub(crate) fn tag_base(self) -> Option<(u64, u64)> {
-        let Group { leader, replica, .. } = self.group;
+    pub(crate) fn tag_base(&self) -> Option<(u64, u64)> {
+        let Writes { leader, replica, .. } = self;
         (replica.level() >= Level::FLOOR).then(|| (leader.term(), replica.applied_index()))
     }
 
     /// The outcome of another shard's write, which was sent after the entry at `after_index`. Waits until the log
     /// decides it, at most until `deadline`. `None` if it is unknown.
     pub(crate) async fn settle_foreign(
-        self,
+        &self,
         tag: Tag,
         after_index: u64,
         deadline: Instant,
     ) -> Option<Settlement> {
-        let replica = &self.group.replica;
+        let replica = &self.replica;
         let fence = async {
             while Instant::now() < deadline {
-                self.group.request_fence(Fence { sender: tag.sender, sequence: tag.sequence }).await;
+                self.request_fence(Fence { sender: tag.sender, sequence: tag.sequence }).await;
             }
         };
         tokio::select! {
@@ -306,18 +317,16 @@ impl Writes<'_> {
     }
 
     /// Returns once the client's failover deadline has passed, unless the leader of `term` is well.
-    async fn fails_over_too_long(self, term: u64, failover_deadline: Option<Instant>) {
+    async fn fails_over_too_long(&self, term: u64, failover_deadline: Option<Instant>) {
         let Some(deadline) = failover_deadline else { return pending().await };
         sleep_until(deadline).await;
-        while self.group.leader.term() == term && self.group.contact.leader().is_some() {
+        while self.leader.term() == term && self.contact.leader().is_some() {
             sleep(LEADER_CHECK_INTERVAL).await;
         }
     }
-}
 
-impl Group {
     /// Asks the leader for a fence while a write of this node has lost its response.
-    pub(super) async fn request_fences(&self) {
+    pub(crate) async fn request_fences(self: Arc<Self>) {
         loop {
             self.request_fence(self.replica.settlements.wanted_fence().await).await;
         }
@@ -334,6 +343,33 @@ impl Group {
             None => {}
         }
         sleep(FENCE_RETRY_DELAY).await;
+    }
+
+    /// Sends the transactions of this follower to the leader.
+    pub(super) async fn forward_transactions(self: Arc<Self>) {
+        self.forwarder.run().await;
+    }
+
+    /// The same for batches of commands.
+    pub(super) async fn forward_batches(self: Arc<Self>) {
+        self.batch_forwarder.run().await;
+    }
+
+    /// The number of writes that this node has sent to a leader.
+    pub(super) fn forwarded(&self) -> u64 {
+        self.forwarder.forwarded() + self.batch_forwarder.forwarded()
+    }
+
+    /// Sets how long a batch may wait for its round. Only the first call counts.
+    pub(crate) fn set_queue_timeout(&self, timeout: Duration) {
+        self.batcher.set_queue_timeout(timeout);
+    }
+
+    /// Rejects new writes and all waiting ones.
+    pub(super) fn close(&self) {
+        self.batcher.close();
+        self.forwarder.close();
+        self.batch_forwarder.close();
     }
 }
 

@@ -151,7 +151,7 @@ impl Lines {
     }
 
     /// Ends the offers whose clients have not come. Never returns.
-    pub(crate) async fn lapse_offers(&self) {
+    pub(crate) async fn lapse_offers(self: Arc<Self>) {
         let has_offers = Arc::clone(&self.lock().has_offers);
         loop {
             has_offers.notified().await;

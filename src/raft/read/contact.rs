@@ -75,7 +75,7 @@ impl Contact {
     pub(crate) fn is_lost_for(&self, duration: Duration) -> bool {
         let is_lost = || {
             let silence = Duration::from_millis(self.silence_ms.load(Relaxed));
-            self.has_lost_majority.load(Relaxed) || silence >= duration.max(self.tracker.silent_after)
+            self.has_lost_majority.load(Relaxed) || silence >= duration.max(self.tracker.silent_after())
         };
         if !is_lost() {
             return false;
@@ -94,7 +94,7 @@ impl Contact {
         let silence_ms = self.silence_ms.fetch_min(at_most_ms, Relaxed).min(at_most_ms);
         if Duration::from_millis(silence_ms) < self.tracker.majority_timeout() {
             self.has_lost_majority.store(false, Relaxed);
-        } else if self.tracker.batcher.term().is_some() {
+        } else if self.tracker.leading_term().is_some() {
             self.has_lost_majority.store(true, Relaxed);
         }
     }

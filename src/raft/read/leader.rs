@@ -12,8 +12,8 @@ use parking_lot::Mutex;
 use tokio::time::{Duration, Instant, timeout_at};
 
 use crate::model::member::Member;
-use crate::raft::consensus::Raft;
 use crate::raft::consensus::outbound::{PeerHandle, Roster};
+use crate::raft::consensus::{Core, Raft};
 use crate::raft::log::{HardState, is_quorum};
 use crate::raft::types::{RoleChanges, StoredMembership};
 use crate::raft::write::Batcher;
@@ -36,26 +36,24 @@ pub(crate) enum Route {
 
 /// Knows the leader, and the way to it.
 pub(crate) struct LeaderTracker {
-    pub(crate) raft: Raft,
-    pub(crate) roles: RoleChanges,
-    pub(crate) node: u64,
-    pub(crate) batcher: Arc<Batcher>,
-    pub(crate) roster: Roster,
-    pub(super) hard_state: Arc<HardState>,
-    /// A leader that has been silent for this long no longer counts.
-    pub(crate) silent_after: Duration,
+    raft: Raft,
+    roles: RoleChanges,
+    node: u64,
+    batcher: Arc<Batcher>,
+    pub(super) roster: Roster,
+    hard_state: Arc<HardState>,
+    pub(super) silent_after: Duration,
     /// The longest time after which a follower stands for election.
     election: Duration,
     /// The term in which this node leads, and when the tracker first noticed.
-    pub(super) led_since: Mutex<Option<(u64, Instant)>>,
-    /// This node is the only voter, so no other one can depose it. Set only under the lock that membership
-    /// changes hold.
-    pub(crate) alone: Arc<AtomicBool>,
+    led_since: Mutex<Option<(u64, Instant)>>,
+    /// This node is the only voter, so no other one can depose it.
+    alone: AtomicBool,
     /// The last term in which this node has begun to transfer leadership. The voters may elect the successor at any
     /// later time, so the node has no lease for the rest of that term.
-    pub(crate) transfer_term: AtomicU64,
+    transfer_term: AtomicU64,
     /// The last term whose leader has announced that it takes the transactions within a pipeline.
-    pub(crate) transactions_term: AtomicU64,
+    transactions_term: AtomicU64,
     /// The term whose leader this node hears but [cannot connect to](super::uplink), or 0.
     pub(super) blocked_term: AtomicU64,
     /// The error of the last attempt in that term.
@@ -63,25 +61,19 @@ pub(crate) struct LeaderTracker {
 }
 
 impl LeaderTracker {
-    pub(crate) fn new(
-        raft: Raft,
-        roles: RoleChanges,
-        node: u64,
-        batcher: Arc<Batcher>,
-        roster: Roster,
-        hard_state: Arc<HardState>,
-    ) -> LeaderTracker {
+    /// `election` is the longest time after which a follower stands for election.
+    pub(crate) fn new(core: &Core, batcher: Arc<Batcher>, election: Duration) -> LeaderTracker {
         LeaderTracker {
-            raft,
-            roles,
-            node,
+            raft: core.raft.clone(),
+            roles: core.roles.subscribe(),
+            node: core.node,
             batcher,
-            roster,
-            hard_state,
-            silent_after: LEADER_TIMEOUT,
-            election: Duration::ZERO,
+            roster: core.roster.clone(),
+            hard_state: core.hard_state.clone(),
+            silent_after: LEADER_TIMEOUT.max(election * 2),
+            election,
             led_since: Mutex::default(),
-            alone: Arc::default(),
+            alone: AtomicBool::new(false),
             transfer_term: AtomicU64::new(0),
             transactions_term: AtomicU64::new(0),
             blocked_term: AtomicU64::new(0),
@@ -89,9 +81,37 @@ impl LeaderTracker {
         }
     }
 
-    /// `election` is the longest time after which a follower stands for election.
-    pub(crate) fn silent_after(self, election: Duration) -> LeaderTracker {
-        LeaderTracker { silent_after: LEADER_TIMEOUT.max(election * 2), election, ..self }
+    /// A leader that has been silent for this long no longer counts.
+    pub(crate) fn silent_after(&self) -> Duration {
+        self.silent_after
+    }
+
+    /// The term in which this node leads and accepts writes.
+    pub(crate) fn leading_term(&self) -> Option<u64> {
+        self.batcher.term()
+    }
+
+    /// Notes whether this node is the only voter. Call this only under the lock that changes of the membership hold.
+    pub(crate) fn set_alone(&self, is_alone: bool) {
+        self.alone.store(is_alone, Ordering::Release);
+    }
+
+    /// Call this before a transfer of leadership begins.
+    pub(crate) fn note_transfer(&self) {
+        self.transfer_term.fetch_max(self.term(), Ordering::SeqCst);
+    }
+
+    pub(super) fn transfer_term(&self) -> u64 {
+        self.transfer_term.load(Ordering::SeqCst)
+    }
+
+    /// Notes that the leader of `term` takes the transactions within a pipeline.
+    pub(crate) fn note_takes_transactions(&self, term: u64) {
+        self.transactions_term.store(term, Ordering::Relaxed);
+    }
+
+    pub(crate) fn takes_transactions(&self, term: u64) -> bool {
+        self.transactions_term.load(Ordering::Relaxed) == term
     }
 
     /// The leader, if it gives signs of life: to this node if another one leads, and to a quorum in any case.

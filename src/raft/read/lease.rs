@@ -19,13 +19,16 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::{Duration, Instant, sleep, sleep_until};
 
-use super::leader::Route;
-use super::read_index::{LEASE_SHARE, ReadBarrier};
+use super::leader::{LeaderTracker, Route};
+use super::read_index::LEASE_SHARE;
 use crate::engine::store::Footprint;
 use crate::model::{Key, Level, Timestamp};
 use crate::platform::clock::Clock;
-use crate::raft::log::{GroupLog, MAX_READ_LEASE};
+use crate::raft::consensus::Core;
+use crate::raft::log::{GroupLog, HardState, MAX_READ_LEASE};
 use crate::raft::peer::message::{LeaseGrant, LeaseRequest, PeerRequest, PeerResponse};
+use crate::raft::replica::Replica;
+use crate::raft::time::ClusterTime;
 use crate::raft::types::from_record;
 
 const RENEWAL_INTERVAL: Duration = Duration::from_millis(60);
@@ -43,7 +46,10 @@ pub(crate) type AllKeys<'a> = &'a dyn Fn(&dyn Fn(&Key) -> bool) -> bool;
 type Footprints = BTreeMap<(u64, u64), Option<Arc<Footprint>>>;
 
 pub(crate) struct ReadLease {
-    barrier: Arc<ReadBarrier>,
+    leader: Arc<LeaderTracker>,
+    hard_state: Arc<HardState>,
+    replica: Arc<Replica>,
+    time: Arc<ClusterTime>,
     log: GroupLog,
     clock: Arc<dyn Clock>,
     /// The last grant, and its end on the boot clock.
@@ -56,15 +62,26 @@ pub(crate) struct ReadLease {
 }
 
 impl ReadLease {
-    pub(crate) fn new(barrier: Arc<ReadBarrier>, log: GroupLog, clock: Arc<dyn Clock>) -> ReadLease {
-        let (held, footprints, is_used, wanted, has_resigned) = Default::default();
-        ReadLease { barrier, log, clock, held, footprints, is_used, wanted, has_resigned }
+    pub(crate) fn new(core: &Core, leader: Arc<LeaderTracker>, clock: Arc<dyn Clock>) -> ReadLease {
+        ReadLease {
+            leader,
+            hard_state: core.hard_state.clone(),
+            replica: core.replica.clone(),
+            time: core.time.clone(),
+            log: core.log.clone(),
+            clock,
+            held: Mutex::default(),
+            footprints: Mutex::default(),
+            is_used: AtomicBool::new(false),
+            wanted: Notify::new(),
+            has_resigned: AtomicBool::new(false),
+        }
     }
 
     /// The cluster time of a read that may use the store as it is.
     pub(crate) fn admit(&self, all_keys: AllKeys<'_>) -> Option<Timestamp> {
-        let ReadBarrier { leader, hard_state, replica, time, .. } = &*self.barrier;
-        if leader.batcher.term().is_some() {
+        let ReadLease { leader, hard_state, replica, time, .. } = self;
+        if leader.leading_term().is_some() {
             return None;
         }
         if !self.is_used.load(Relaxed) && !self.is_used.swap(true, Relaxed) {
@@ -107,7 +124,7 @@ impl ReadLease {
     }
 
     /// Holds a lease whenever there are readers, until the node resigns.
-    pub(crate) async fn renew(&self) {
+    pub(crate) async fn renew(self: Arc<Self>) {
         while !self.has_resigned.load(Relaxed) {
             while !self.is_used.load(Relaxed) {
                 self.wanted.notified().await;
@@ -127,7 +144,7 @@ impl ReadLease {
     }
 
     async fn request(&self) {
-        let route = self.barrier.leader.route().filter(|_| self.barrier.replica.level() >= Level::FLOOR);
+        let route = self.leader.route().filter(|_| self.replica.level() >= Level::FLOOR);
         let Some(Route::There(_, leader)) = route else { return };
         let asked_at = self.clock.boot();
         let response = leader.ask(PeerRequest::LeaseRequest(LeaseRequest {}), MAX_READ_LEASE).await;

@@ -50,17 +50,19 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Duration, Instant, Sleep, sleep, timeout_at};
 
 use super::leader::{LeaderTracker, Route};
+use crate::engine::commands::Replies;
 use crate::model::Timestamp;
 use crate::model::member::Member;
-use crate::raft::ReadError;
-use crate::raft::consensus::outbound::{PeerHandle, clocks_from, convert};
+use crate::raft::consensus::Core;
+use crate::raft::consensus::outbound::{PeerHandle, Roster, clocks_from, convert};
 use crate::raft::log::{HardState, MAX_READ_LEASE, is_quorum};
 use crate::raft::peer::CallError;
 use crate::raft::peer::message::{Confirm, LeaseGrant, PeerRequest, PeerResponse, ReadIndex};
-use crate::raft::pending::gather;
+use crate::raft::pending::{Evaluated, gather};
 use crate::raft::replica::Replica;
 use crate::raft::time::{ClusterTime, MIN_CLOCK_RATE_PERCENT};
 use crate::raft::types::{Vote, vote_from_wal};
+use crate::raft::{ReadError, WriteError};
 use crate::storage::wal;
 
 /// How long a round may take: a follower of five voters needs two round trips. A reader whose deadline is later joins the next
@@ -95,12 +97,14 @@ type Reader = oneshot::Sender<Option<ReadPoint>>;
 
 /// Makes linearizable reads wait until they see every acknowledged write.
 pub(crate) struct ReadBarrier {
-    pub(crate) leader: Arc<LeaderTracker>,
-    pub(crate) hard_state: Arc<HardState>,
-    pub(crate) replica: Arc<Replica>,
-    pub(crate) time: Arc<ClusterTime>,
+    node: u64,
+    leader: Arc<LeaderTracker>,
+    roster: Roster,
+    hard_state: Arc<HardState>,
+    replica: Arc<Replica>,
+    time: Arc<ClusterTime>,
     /// After a heartbeat, this node votes for no other candidate for this time.
-    pub(crate) lease: Duration,
+    lease: Duration,
     /// Each runtime runs the rounds of its own readers. So they pass no other thread, and wait for none that is busy.
     readers: Mutex<HashMap<runtime::Id, mpsc::UnboundedSender<Reader>>>,
     /// Voters that answered late in the last round. The next round asks them last.
@@ -110,15 +114,19 @@ pub(crate) struct ReadBarrier {
 }
 
 impl ReadBarrier {
-    pub(crate) fn new(
-        leader: Arc<LeaderTracker>,
-        hard_state: Arc<HardState>,
-        replica: Arc<Replica>,
-        time: Arc<ClusterTime>,
-        lease: Duration,
-    ) -> ReadBarrier {
-        let (readers, slow, rounds_run) = Default::default();
-        ReadBarrier { leader, hard_state, replica, time, lease, readers, slow, rounds_run }
+    pub(crate) fn new(core: &Core, leader: Arc<LeaderTracker>, lease: Duration) -> ReadBarrier {
+        ReadBarrier {
+            node: core.node,
+            leader,
+            roster: core.roster.clone(),
+            hard_state: core.hard_state.clone(),
+            replica: core.replica.clone(),
+            time: core.time.clone(),
+            lease,
+            readers: Mutex::default(),
+            slow: Mutex::default(),
+            rounds_run: AtomicU64::new(0),
+        }
     }
 
     /// Number of rounds since the start.
@@ -145,6 +153,20 @@ impl ReadBarrier {
             timeout_at(deadline, applied).await.map_err(|_| ReadError::Timeout)?;
         }
         Ok(point.stamp)
+    }
+
+    /// Returns the replies of a batch once they hold. Those of a round without an entry are reads, so they need a barrier.
+    pub(crate) async fn confirm_round(
+        self: &Arc<Self>,
+        evaluated: Evaluated,
+        deadline: Instant,
+    ) -> Result<Replies, WriteError> {
+        let Evaluated { replies, unconfirmed_term, .. } = evaluated;
+        let Some(term) = unconfirmed_term else { return Ok(replies) };
+        // A barrier that ends in the same term shows that no other leader had written before the round.
+        let is_confirmed =
+            self.wait(false, deadline).await.is_ok() && self.leader.leading_term() == Some(term);
+        if is_confirmed { Ok(replies) } else { Err(WriteError::NoLeader) }
     }
 
     /// Whether [`ReadBarrier::wait`] would return at once, because this node is the sole voter.
@@ -183,7 +205,7 @@ impl ReadBarrier {
 
     /// A read point by this leader's lease.
     fn leased_point(&self) -> Option<ReadPoint> {
-        let term = self.leader.batcher.term()?;
+        let term = self.leader.leading_term()?;
         let point = self.current_point();
         (self.lease_end(term)? > self.time.boot()).then_some(point)
     }
@@ -192,9 +214,7 @@ impl ReadBarrier {
     /// own measure is too generous. Where an answer to earlier entries comes late, it counts from the time at
     /// which the next commit was due.)
     fn lease_end(&self, term: u64) -> Option<Duration> {
-        if term <= self.leader.transfer_term.load(Ordering::SeqCst)
-            || !self.hard_state.confirms(&self.vote(term))
-        {
+        if term <= self.leader.transfer_term() || !self.hard_state.confirms(&self.vote(term)) {
             return None;
         }
         // Each voter withholds its vote for its own timeout.
@@ -202,16 +222,16 @@ impl ReadBarrier {
         let lease = |timeout: Option<Duration>| {
             timeout.map_or(longest, |timeout| timeout.min(longest)).mul_f64(LEASE_SHARE)
         };
-        self.leader.roster.followed_until(term, self.hard_state.membership()?.get_joint_config(), lease)
+        self.roster.followed_until(term, self.hard_state.membership()?.get_joint_config(), lease)
     }
 
     /// Grants a member a read lease that ends before this leader's own.
     pub(crate) fn grant(&self, member: u64) -> Option<LeaseGrant> {
-        let term = self.leader.batcher.term()?;
+        let term = self.leader.leading_term()?;
         let now = Instant::now();
         let end = now + self.lease_end(term)?.saturating_sub(self.time.boot()).min(MAX_READ_LEASE);
         // A sole voter commits without an acknowledgement, and a joint membership may lead to one.
-        let needs_followers = |membership: Arc<Membership<u64, Member>>| matches!(&membership.get_joint_config()[..], [voters] if voters.len() > 1 && voters.contains(&self.leader.node));
+        let needs_followers = |membership: Arc<Membership<u64, Member>>| matches!(&membership.get_joint_config()[..], [voters] if voters.len() > 1 && voters.contains(&self.node));
         let leads =
             || self.lease_end(term).is_some() && self.hard_state.membership().is_some_and(needs_followers);
         let released = self.hard_state.grants.grant(member, term, end, leads)?;
@@ -284,7 +304,7 @@ impl ReadBarrier {
                 // readers of this round.
                 let point = self.current_point();
                 let confirmed = self.leader.unless_deposed(pin!(self.confirm(term, deadline, timer))).await?;
-                (confirmed && self.leader.batcher.term() == Some(term)).then_some(point)
+                (confirmed && self.leader.leading_term() == Some(term)).then_some(point)
             }
             Route::There(_, handle) => {
                 let left_ms = ROUND_TIMEOUT.as_millis() as u64;
@@ -306,21 +326,21 @@ impl ReadBarrier {
     /// leads and, together with that member, is a quorum. Everything that was shown before the member asked
     /// was committed by this leader or an earlier one.
     pub(crate) fn read_point_for(&self, member: u64, promised: Option<Vote>) -> Option<ReadPoint> {
-        let term = self.leader.batcher.term()?;
+        let term = self.leader.leading_term()?;
         let vote = self.vote(term);
         let membership = self.hard_state.membership()?;
         let point = self.current_point();
         let mut confirmed = self.own_confirmation(&vote);
         confirmed.extend(promised.filter(|promised| *promised <= vote).map(|_| member));
-        (is_quorum(&membership, &confirmed) && self.leader.batcher.term() == Some(term)).then_some(point)
+        (is_quorum(&membership, &confirmed) && self.leader.leading_term() == Some(term)).then_some(point)
     }
 
     fn vote(&self, term: u64) -> Vote {
-        vote_from_wal(wal::Vote { term, node: self.leader.node, committed: true })
+        vote_from_wal(wal::Vote { term, node: self.node, committed: true })
     }
 
     fn own_confirmation(&self, vote: &Vote) -> BTreeSet<u64> {
-        self.hard_state.confirms(vote).then_some(self.leader.node).into_iter().collect()
+        self.hard_state.confirms(vote).then_some(self.node).into_iter().collect()
     }
 
     /// Asks whether this node still leads. A quorum of the membership in force must confirm it, in both
@@ -329,7 +349,7 @@ impl ReadBarrier {
         let vote = self.vote(term);
         let Some(membership) = self.hard_state.membership() else { return false };
         let mut confirmed = self.own_confirmation(&vote);
-        let mut others: Vec<u64> = membership.voter_ids().filter(|id| *id != self.leader.node).collect();
+        let mut others: Vec<u64> = membership.voter_ids().filter(|id| *id != self.node).collect();
         {
             let slow = self.slow.lock();
             others.sort_by_key(|id| (slow.contains(id), *id));
@@ -340,7 +360,7 @@ impl ReadBarrier {
         };
         let asked = |ids: &[u64]| -> Vec<_> {
             let handle =
-                |id: &u64| self.leader.roster.handle(*id).map(|handle| self.ask(*id, handle, vote, deadline));
+                |id: &u64| self.roster.handle(*id).map(|handle| self.ask(*id, handle, vote, deadline));
             ids.iter().filter_map(handle).collect()
         };
         let (first, mut later) = others.split_at(needed.min(others.len()));

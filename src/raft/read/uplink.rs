@@ -3,6 +3,7 @@
 //! The leader opens the connections for heartbeats, and a follower those for reads and writes. If a firewall or a wrong
 //! address blocks only the latter, no election follows. The follower then counts as cut off, so that its clients go elsewhere.
 
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use tokio::time::{Duration, Instant};
@@ -15,7 +16,7 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
 impl LeaderTracker {
     /// Keeps the connection to the leader open, and notes when that fails for long. Never returns.
-    pub(crate) async fn watch_uplink(&self) {
+    pub(crate) async fn watch_uplink(self: Arc<Self>) {
         let mut ticks = ticks(CHECK_INTERVAL);
         loop {
             ticks.tick().await;

@@ -1,14 +1,13 @@
-//! The state machine: applies committed entries to the store, answers their callers, takes and installs
-//! snapshots.
+//! This node's copy of the store. It applies committed entries, and responds to their callers or settles their writes.
 //!
 //! ```text
-//! openraft -> state_machine -> replica -> store::Store -> replies, removals, state hashes
-//!                                  \-> snapshots
+//! consensus -> state -> store::Store -> replies, settlements, feed, state hashes
 //! reads -> lru_sample -> the leader -> touches of the next entry
 //! ```
 
 mod applied_index;
 mod entry;
+mod event_feed;
 mod flushes;
 mod foreign;
 mod lru_sample;
@@ -22,6 +21,7 @@ mod state_hash;
 mod transactions;
 
 pub(crate) use applied_index::Applied;
+pub(crate) use event_feed::EventFeed;
 pub(crate) use flushes::{Flushes, HOLD_MS, UNDO_TIME};
 pub(crate) use lru_sample::{LruSample, SAMPLE_SIZE};
 pub(crate) use memento::Memento;

@@ -4,7 +4,7 @@
 //! write --(budget of bytes)--> packing --> entry --> raft --> apply --> caller
 //! ```
 //!
-//! [`packing`](super::packing) decides how many transactions share an entry. One task proposes all entries,
+//! [`pending`](crate::raft::pending) decides how many transactions share an entry. One task proposes all entries,
 //! one after the other. So their order in the log is the order of the queue. Only a leader takes
 //! transactions. An entry is bound to the term in which it got its time: raft refuses it in any other term.
 
@@ -16,20 +16,17 @@ use tokio::sync::{Notify, oneshot};
 use tokio::time::{Duration, Instant, timeout_at};
 
 use super::queue::{Phase, Queue, QueuedTransaction, is_seed};
-use super::rounds::Waiting;
-use super::script_thread::ScriptThread;
-use crate::engine::commands::{self, Census};
+use super::waiting::Waiting;
+use crate::engine::commands;
 use crate::model::limits::{MAX_BATCH_BYTES, MAX_ROUND_BYTES, MAX_UNCHECKED_DELAY};
 use crate::model::{Fence, LogRoom, Principal, Query, Transaction, WriteKind};
 use crate::platform::boxed::boxed;
 use crate::platform::telemetry::trace::Stages;
 use crate::raft::admission::{DiskSpace, Disks, MemoryLimit};
 use crate::raft::pending::{
-    Budget, Caller, Evaluated, InFlight, Lines, ReplySender, Ticket, Wakeup, WriteOptions, wait_or_withdraw,
+    Budget, Caller, Evaluated, InFlight, ReplySender, Ticket, Wakeup, WriteOptions, wait_or_withdraw,
 };
-use crate::raft::replica::LruSample;
 use crate::raft::{Reply, WriteError};
-use crate::storage::wal::Wal;
 
 /// Takes transactions from callers and proposes them in log entries.
 pub(crate) struct Batcher {
@@ -40,19 +37,13 @@ pub(crate) struct Batcher {
     pub(super) changed: Arc<Notify>,
     pub(super) wakeup: Wakeup,
     pub(super) budget: Budget,
-    pub(crate) memory: MemoryLimit,
+    memory: Arc<MemoryLimit>,
     /// Whether the log has outrun the snapshot that will shorten it.
-    pub(crate) is_log_too_long: AtomicBool,
+    is_log_too_long: AtomicBool,
     pub(super) flight: InFlight,
-    pub(super) touches: Arc<LruSample>,
-    pub(crate) disks: DiskSpace,
-    pub(crate) scripts: ScriptThread,
+    pub(super) disks: Arc<DiskSpace>,
     /// How long a batch may wait for its round. The rest of the time until its deadline is for its own work.
-    pub(crate) queue_timeout: OnceLock<Duration>,
-    /// The subscribers of all nodes, while this node leads.
-    pub(super) census: Arc<Census>,
-    /// The blocked clients of all nodes, while this node leads.
-    pub(crate) lines: Arc<Lines>,
+    queue_timeout: OnceLock<Duration>,
     /// Transactions that were accepted and not answered yet.
     pub(super) pending: AtomicU64,
 }
@@ -69,8 +60,8 @@ impl Drop for Withdrawal<'_> {
 }
 
 impl Batcher {
-    pub(crate) fn new(touches: Arc<LruSample>, wal: Wal, memory: MemoryLimit, lines: Arc<Lines>) -> Batcher {
-        let changed = Arc::clone(&lines.changed);
+    /// `changed` wakes the proposer.
+    pub(crate) fn new(memory: Arc<MemoryLimit>, disks: Arc<DiskSpace>, changed: Arc<Notify>) -> Batcher {
         Batcher {
             queue: Mutex::default(),
             leads: AtomicU64::new(0),
@@ -80,14 +71,20 @@ impl Batcher {
             budget: Budget::new(),
             memory,
             is_log_too_long: AtomicBool::new(false),
-            touches,
-            disks: DiskSpace::new(wal),
-            scripts: ScriptThread::default(),
+            disks,
             queue_timeout: OnceLock::new(),
-            census: Arc::default(),
-            lines,
             pending: AtomicU64::new(0),
         }
+    }
+
+    /// Sets how long a batch may wait for its round. Only the first call counts.
+    pub(crate) fn set_queue_timeout(&self, timeout: Duration) {
+        _ = self.queue_timeout.set(timeout);
+    }
+
+    /// While this is set, writers slow down.
+    pub(crate) fn set_log_too_long(&self, is_too_long: bool) {
+        self.is_log_too_long.store(is_too_long, Ordering::Relaxed);
     }
 
     /// Number of transactions that this node has accepted as the leader and not answered yet.
@@ -243,7 +240,6 @@ impl Batcher {
     pub(crate) fn follow(&self) {
         self.leads.store(0, Ordering::Release);
         self.disks.forget_quorum();
-        self.census.clear();
         // The proposer ends the lines, because a round may be running.
         self.changed.notify_one();
         let mut queue = self.queue.lock();
@@ -255,11 +251,6 @@ impl Batcher {
     /// The term in which this node leads and accepts transactions; `None` if it does not.
     pub(crate) fn term(&self) -> Option<u64> {
         Some(self.leads.load(Ordering::Acquire)).filter(|term| *term > 0)
-    }
-
-    /// Takes the subscriber counts of a node. Returns `false` if the node has to report all of them again.
-    pub(crate) fn record_subscribers(&self, node: u64, report: &commands::Report) -> bool {
-        self.term().is_some() && self.census.record(node, report)
     }
 
     /// Requests an entry soon, even if no transaction waits.

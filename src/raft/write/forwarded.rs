@@ -222,7 +222,7 @@ mod tests {
     use super::*;
     use crate::model::Command;
     use crate::platform::disk::Faulty;
-    use crate::raft::admission::MemoryLimit;
+    use crate::raft::admission::{DiskSpace, MemoryLimit};
     use crate::raft::replica::Replica;
     use crate::storage::wal::{Config, Identity, Wal};
 
@@ -239,7 +239,7 @@ mod tests {
             (crate::model::Level::LATEST, 4_096),
         );
         let memory = MemoryLimit::new(Arc::new(replica), Default::default());
-        Arc::new(Batcher::new(Arc::default(), wal, memory, Arc::default()))
+        Arc::new(Batcher::new(Arc::new(memory), Arc::new(DiskSpace::new(wal)), Arc::default()))
     }
 
     /// Goal: the queue drops the transaction of a cancelled request, so that it is not proposed later.

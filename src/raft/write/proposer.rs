@@ -1,4 +1,4 @@
-//! The task that takes work from the queue of the [`Batcher`], and proposes it in log entries.
+//! [`Proposer`]: the task that takes work from the queue of the [`Batcher`], and proposes it in log entries.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -8,20 +8,20 @@ use tokio::time::{sleep, sleep_until};
 
 use super::batcher::Batcher;
 use super::pipeline::Pipeline;
+use super::plan::{self, Plan};
 use super::queue::{Content, Next, Parcel, Queue, is_seed};
-use super::rounds::{self, Evaluation, Plan, Waiting};
-use super::serving::Serving;
+use super::rounds::{Evaluation, Rounds};
 use super::staging;
+use super::waiting::Waiting;
 use crate::engine::store::Unapplied;
-use crate::model::{Fence, Level, LogEntry, LogRoom, Tag, Timestamp, Touch, WriteKind, codec};
+use crate::model::{Fence, Level, LogEntry, Tag, Timestamp, Touch, WriteKind, codec};
 use crate::platform::boxed::boxed;
 use crate::platform::telemetry::trace::{Span, Stages};
 use crate::raft::WriteError;
-use crate::raft::admission::{Disks, SPACE_CHECK_INTERVAL, Throttle};
-use crate::raft::consensus::Committer;
-use crate::raft::consensus::outbound::Roster;
-use crate::raft::pending::{Batch, InFlightSlot, ParcelKind, Proposal};
-use crate::raft::replica::Replica;
+use crate::raft::admission::{DiskSpace, Disks, MemoryLimit, SPACE_CHECK_INTERVAL, Throttle};
+use crate::raft::consensus::{Committer, Core};
+use crate::raft::pending::{Batch, InFlightSlot, Lines, ParcelKind, Proposal};
+use crate::raft::replica::{LruSample, Replica};
 use crate::raft::time::ClusterTime;
 use crate::storage::wal::Urgency;
 
@@ -35,12 +35,16 @@ const MIN_RETURNING_CALLERS: usize = 8;
 /// have their own thread.
 const MAX_OVERLAPPED_COMMANDS: usize = 128;
 
-struct Proposer<'a> {
-    batcher: &'a Batcher,
+pub(crate) struct Proposer {
+    batcher: Arc<Batcher>,
+    rounds: Arc<Rounds>,
     committer: Committer,
     time: Arc<ClusterTime>,
     replica: Arc<Replica>,
-    roster: Roster,
+    memory: Arc<MemoryLimit>,
+    disks: Arc<DiskSpace>,
+    touches: Arc<LruSample>,
+    lines: Arc<Lines>,
     pipeline: Pipeline,
     /// The term of the places in the lines of blocked clients, and the time of their last sweep.
     lines_term: Option<u64>,
@@ -57,25 +61,39 @@ struct Entry {
     kind: WriteKind,
 }
 
-impl Batcher {
-    /// Proposes entries until the batcher is closed. One task runs this.
-    pub(crate) async fn run(
-        &self,
+impl Proposer {
+    pub(crate) fn new(
+        core: &Core,
+        batcher: Arc<Batcher>,
+        rounds: Arc<Rounds>,
         committer: Committer,
-        time: Arc<ClusterTime>,
-        replica: Arc<Replica>,
-        roster: Roster,
-    ) {
-        let (pipeline, lines_term, swept_at) = Default::default();
-        Proposer { batcher: self, committer, time, replica, roster, pipeline, lines_term, swept_at }
-            .run()
-            .await;
+        memory: Arc<MemoryLimit>,
+        disks: Arc<DiskSpace>,
+        touches: Arc<LruSample>,
+    ) -> Proposer {
+        Proposer {
+            batcher,
+            rounds,
+            committer,
+            time: core.time.clone(),
+            replica: core.replica.clone(),
+            memory,
+            disks,
+            touches,
+            lines: core.replica.lines.clone(),
+            pipeline: Pipeline::default(),
+            lines_term: None,
+            swept_at: Timestamp::default(),
+        }
+    }
+
+    /// Proposes entries until the batcher is closed, or the raft core has ended.
+    pub(crate) async fn run(mut self) {
+        self.propose_all().await;
         self.lines.lock().clear();
     }
-}
 
-impl Proposer<'_> {
-    async fn run(mut self) {
+    async fn propose_all(&mut self) {
         let mut throttle = Throttle::default();
         while let Some(Next { content, disks, term, place }) = self.next().await {
             let entry = match content {
@@ -97,7 +115,7 @@ impl Proposer<'_> {
             let grant = match kind {
                 // As the first entry of a leader, it takes its few bytes from the reserve without asking.
                 WriteKind::Raise => Ok(None),
-                _ => self.batcher.disks.room(bytes.len(), urgency).await.map(Some),
+                _ => self.disks.room(bytes.len(), urgency).await.map(Some),
             };
             let grant = match grant {
                 Ok(grant) => grant,
@@ -123,7 +141,7 @@ impl Proposer<'_> {
     fn fail(&self, batch: Batch, error: WriteError) {
         batch.fail(error);
         let store = self.replica.read();
-        self.batcher.lines.lock().check_all(&store);
+        self.lines.lock().check_all(&store);
     }
 
     /// Encodes the entry of a parcel, unless the disks have refused all of it.
@@ -135,8 +153,7 @@ impl Proposer<'_> {
     ) -> Option<Entry> {
         for Fence { sender, sequence } in &tags.fences {
             let is_fenced = |tag: Tag| tag.sender == *sender && tag.sequence <= *sequence;
-            self.batcher
-                .lines
+            self.lines
                 .lock()
                 .remove_if(|_, place| place.way.as_ref().and_then(|way| way.tag).is_some_and(is_fenced));
         }
@@ -169,7 +186,6 @@ impl Proposer<'_> {
         term: u64,
         place: InFlightSlot,
     ) -> Option<Entry> {
-        let batcher = self.batcher;
         assert!(self.replica.level() >= Level::FLOOR, "a round below the floor");
         if let Disks::Closed(error) = disks {
             batches.into_iter().for_each(|waiting| waiting.fail(error));
@@ -178,18 +194,17 @@ impl Proposer<'_> {
         let commands = batches.iter().map(|waiting| waiting.batch.len()).sum();
         let overlaps = !in_flight.is_empty();
         self.keep_lines(Some(term));
-        let plan = self.plan(in_flight, disks);
+        let plan = self.rounds.plan(in_flight, disks);
         plan.serving.sweep(&mut self.swept_at);
         let Plan { at, number, .. } = plan;
         let Evaluation { round, held, mut stages, touches, has_scripts, delayed } =
-            rounds::run(plan, &mut batches, &batcher.scripts).await;
+            self.rounds.run(plan, &mut batches).await;
         let is_bulk = commands > MAX_OVERLAPPED_COMMANDS && !has_scripts;
-        self.pipeline.must_drain =
-            overlaps && (!batches.is_empty() || batcher.lines.lock().is_due()) || is_bulk;
+        self.pipeline.must_drain = overlaps && (!batches.is_empty() || self.lines.lock().is_due()) || is_bulk;
         if !batches.is_empty() || !delayed.is_empty() {
             self.requeue(batches, delayed);
         }
-        touches.into_iter().for_each(|touch| batcher.touches.note(touch));
+        touches.into_iter().for_each(|touch| self.touches.note(touch));
         let Some(round) = round else {
             held.into_iter().for_each(|held| held.release(Some(term)));
             return None;
@@ -198,8 +213,7 @@ impl Proposer<'_> {
         let is_staged = disks.room().is_none() && staging::is_needed(&round);
         let kind = if round.mutations.is_empty() { WriteKind::Empty } else { WriteKind::Other };
         let touches = self.entry_touches(commands, disks);
-        let bytes =
-            rounds::encode((self.replica.level(), at), &touches, round, &held, disks.room().is_none());
+        let bytes = plan::encode((self.replica.level(), at), &touches, round, &held, disks.room().is_none());
         let batch = Batch { callers: Vec::new(), held, place, span: batch_span(stages.iter_mut()) };
         if !is_staged {
             return Some(Entry { bytes, batch, round: Some(number), kind });
@@ -207,7 +221,7 @@ impl Proposer<'_> {
         let staged = tokio::select! {
             biased;
             () = sleep_until(staging::deadline(&batch.held)) => Err(WriteError::Overloaded),
-            staged = boxed(staging::stage(bytes, term, (&self.committer, &batcher.disks, &self.replica))) => staged,
+            staged = boxed(staging::stage(bytes, term, (&self.committer, &self.disks, &self.replica))) => staged,
             () = self.lead_ended(term) => Err(WriteError::NoLeader),
         };
         match staged {
@@ -215,47 +229,14 @@ impl Proposer<'_> {
             Err(error) => self.fail(batch, error),
         }
         // Any entry makes the members drop the parts.
-        batcher.tick();
+        self.batcher.tick();
         None
-    }
-
-    fn plan(&self, in_flight: Vec<Unapplied>, disks: Disks) -> Plan {
-        let last_round = in_flight.iter().rev().find_map(|entry| entry.round);
-        let memory = &self.batcher.memory;
-        let added_bytes: u64 = in_flight.iter().map(|entry| entry.footprint.added_bytes()).sum();
-        let at = in_flight.iter().map(|entry| entry.footprint.at).fold(self.time.now(), Ord::max);
-        Plan {
-            replica: Arc::clone(&self.replica),
-            census: Arc::clone(&self.batcher.census),
-            tap: Arc::clone(&self.batcher.scripts.tap),
-            serving: self.serving(at),
-            info: self.batcher.scripts.info.get().cloned(),
-            at,
-            clock_offset: self.time.voters_offset(),
-            free_bytes: memory.free_bytes().saturating_sub(added_bytes),
-            ceiling: memory.effective_limits(),
-            spare_bytes: memory.spare_bytes().saturating_sub(added_bytes),
-            peer_spare_bytes: memory.peer_spare_bytes(),
-            log_room: match disks {
-                // Only batches that read run now, and a script among them must not be cached.
-                Disks::MakeRoom => Some(LogRoom { bytes: None, reserve_bytes: 0 }),
-                _ => disks.room(),
-            },
-            number: last_round.map_or_else(|| self.replica.read().registry().rounds, |last| last + 1),
-            in_flight,
-        }
-    }
-
-    fn serving(&self, now: Timestamp) -> Serving {
-        let lines = Arc::clone(&self.batcher.lines);
-        let generation = lines.lock().generation;
-        Serving { lines, roster: self.roster.clone(), generation, now, replica: Arc::clone(&self.replica) }
     }
 
     /// Ends all places of another term.
     fn keep_lines(&mut self, term: Option<u64>) {
         if std::mem::replace(&mut self.lines_term, term) != term {
-            self.batcher.lines.lock().clear();
+            self.lines.lock().clear();
         }
     }
 
@@ -263,9 +244,9 @@ impl Proposer<'_> {
     fn attend_lines(&mut self, disks: Disks) {
         self.keep_lines(self.batcher.term());
         if disks != Disks::Open {
-            self.serving(self.time.now()).offer_all();
+            self.rounds.serving(self.time.now()).offer_all();
         }
-        let mut lines = self.batcher.lines.lock();
+        let mut lines = self.lines.lock();
         let (is_due, has_freed) = (lines.is_due(), std::mem::take(&mut lines.has_freed));
         drop(lines);
         let Queue { batches, delayed, has_due_lines, .. } = &mut *self.batcher.queue.lock();
@@ -289,7 +270,7 @@ impl Proposer<'_> {
         if disks != Disks::Open {
             return Vec::new();
         }
-        let sample = &self.batcher.touches;
+        let sample = &self.touches;
         let mut touches = sample.take(MAX_ENTRY_TOUCHES);
         if sample.is_prompt() {
             touches.append(&mut sample.take_prompt(commands));
@@ -310,7 +291,7 @@ impl Proposer<'_> {
 
     /// Waits for the content of the next entry; `None` once closed.
     async fn next(&mut self) -> Option<Next> {
-        let Batcher { changed, flight, queue, wakeup, disks, .. } = self.batcher;
+        let Batcher { changed, flight, queue, wakeup, .. } = &*Arc::clone(&self.batcher);
         // Rounds without an entry never wait otherwise.
         tokio::task::coop::consume_budget().await;
         loop {
@@ -319,15 +300,15 @@ impl Proposer<'_> {
             if flight.take_answered() >= MIN_RETURNING_CALLERS && queue.lock().has_partial_work() {
                 wakeup.let_front_finish().await;
             }
-            let disks = disks.state();
+            let disks = self.disks.state();
             self.attend_lines(disks);
-            // Apply judges the space of an overlapping round, and knows no ceiling. Its premises take space in the log.
+            // No round overlaps while memory or disk is short. Apply checks only the configured limit, and such a round logs more bytes.
             let may_overlap = !flight.is_idle()
                 && disks == Disks::Open
                 && queue.lock().needs_round()
-                && self.batcher.memory.held_bytes().is_none()
+                && self.memory.held_bytes().is_none()
                 && flight.is_open(ParcelKind::Part);
-            // After the look at the queue, so that a waiting batch overlaps no entry whose reply its client has seen.
+            // Applied entries go only after the look at the queue. Otherwise a batch could treat its client's last write as in flight.
             self.pipeline.advance(&self.replica);
             let in_flight = may_overlap.then(|| self.pipeline.unapplied(&self.replica)).flatten();
             {

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use super::fences::Fences;
-use super::rounds::Waiting;
+use super::waiting::Waiting;
 use crate::engine::store::Unapplied;
 use crate::model::{Command, FOREIGN_SENDER, Fence, Tag, Tags, Transaction};
 use crate::raft::WriteError;

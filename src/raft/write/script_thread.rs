@@ -3,13 +3,13 @@
 //! A script stops by itself at its deadline. If it does not, the round abandons its thread, and the next round starts a
 //! new one. The old thread holds no lock while the script runs, and its result is dropped.
 
-use std::sync::{Arc, OnceLock, mpsc};
+use std::sync::{Arc, mpsc};
 
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 use tokio::time::{Duration, timeout};
 
-use crate::engine::commands::{InfoSource, ScriptConfig, ScriptStops, Tap, Watchdog};
+use crate::engine::commands::{ScriptStops, Watchdog};
 
 /// Lua limits the depth of C calls, and the libraries limit theirs. This holds the deepest nesting of a debug build.
 const STACK_BYTES: usize = 64 << 20;
@@ -26,11 +26,8 @@ type Work = Box<dyn FnOnce(&Watchdog) + Send>;
 
 /// Runs work with scripts, one piece at a time.
 #[derive(Default)]
-pub(crate) struct ScriptThread {
-    pub(crate) config: Mutex<ScriptConfig>,
-    pub(crate) stops: Arc<ScriptStops>,
-    pub(crate) info: OnceLock<InfoSource>,
-    pub(crate) tap: Arc<Tap>,
+pub(super) struct ScriptThread {
+    stops: Arc<ScriptStops>,
     worker: Mutex<Option<Worker>>,
     /// Each thread holds a clone.
     alive: Arc<()>,
@@ -72,8 +69,12 @@ impl ScriptThread {
         }
     }
 
+    pub(super) fn stops(&self) -> &ScriptStops {
+        &self.stops
+    }
+
     /// Stops the running script. Returns whether there is one.
-    pub(crate) fn kill(&self) -> bool {
+    pub(super) fn kill(&self) -> bool {
         self.worker.lock().as_ref().is_some_and(|worker| worker.watchdog.kill())
     }
 

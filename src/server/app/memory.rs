@@ -26,7 +26,7 @@ const OTHERS_DIVISOR: u64 = 8;
 
 pub(super) struct MemorySampler {
     gate: Arc<Gate>,
-    node: Node,
+    node: Arc<Node>,
     sizing: Sizing,
     configured_bytes: Option<u64>,
     container: Option<Container>,
@@ -39,7 +39,7 @@ pub(super) struct MemorySampler {
 
 impl MemorySampler {
     /// Applies the limit at once.
-    pub(super) fn start(gate: &Arc<Gate>, node: &Node, setup: &Setup) -> MemorySampler {
+    pub(super) fn start(gate: &Arc<Gate>, node: &Arc<Node>, setup: &Setup) -> MemorySampler {
         let mut sampler = MemorySampler {
             gate: Arc::clone(gate),
             node: node.clone(),

@@ -135,7 +135,7 @@ fn begin_record(opened: &Opened, all: &[Assignment], notes: &Notes) -> Record {
 }
 
 /// Notes each change of the store's limit, because the next start sizes its threads before it has a store.
-pub(super) async fn note_limit(node: Node, setup: Setup, stopped: impl Future<Output = ()>) {
+pub(super) async fn note_limit(node: Arc<Node>, setup: Setup, stopped: impl Future<Output = ()>) {
     let notes = Notes::new(Arc::new(Real), &setup.config.data_dir);
     let mut noted_bytes = setup.noted_max_bytes.unwrap_or(setup.config.seed.max_bytes);
     let mut ticks = ticks(LIMIT_INTERVAL);

@@ -24,7 +24,7 @@ const LOCK_TIMEOUT: Duration = Duration::from_secs(5);
 const LOCK_RETRY_DELAY: Duration = Duration::from_millis(100);
 
 pub(super) struct Opened {
-    pub(super) node: Node,
+    pub(super) node: Arc<Node>,
     /// Whether this is its first start.
     pub(super) is_new: bool,
     /// Whether a first start begins with a backup, if there is one.
@@ -132,7 +132,7 @@ async fn blocking<T: Send + 'static>(
     spawn_blocking(move || work(&setup)).await.map_err(|panic| Error::Broken(panic.to_string()))?
 }
 
-async fn open_node(setup: &Setup, seed: Option<Restore>) -> Result<Node, OpenError> {
+async fn open_node(setup: &Setup, seed: Option<Restore>) -> Result<Arc<Node>, OpenError> {
     boxed(async move {
         let config = &setup.config;
         let restore_from = seed.or_else(|| config.restore_from.clone());

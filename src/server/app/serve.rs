@@ -158,7 +158,7 @@ async fn run(loaded: Loaded, reread: Reread, setup: &Setup, raft: Handle) -> Res
     };
     // Drain first: whoever reads the log line below must find the node unready.
     gate.drain();
-    node.scripts().stops().set_stopping(true);
+    node.rounds().script_stops().set_stopping(true);
     if ended.is_err() {
         tasks.stop(Instant::now() + AFTER_FAILURE).await;
     }
@@ -183,7 +183,7 @@ async fn assemble(gate: &Gate, opened: Opened) -> Result<Parts, Error> {
     let config = &setup.config;
     let history = History::start(Arc::new(Real), Arc::new(SystemClock), config.data_dir.join("history"))?;
     let past = StatsHistory::new(history.clone(), Arc::new(SystemClock), config.history.slow);
-    node.scripts().configure(config.scripts);
+    node.rounds().configure_scripts(config.scripts);
     let mut kv = Kv::new(node.clone(), config.service, Some(past));
     kv.redis = opened.redis.clone().map(|process| process as _);
     let mut provision = Provision::new(&opened, gate, &kv);

@@ -38,7 +38,7 @@ const COPY_TIME: Duration = Duration::from_secs(300);
 const NOT_CURRENT: &str = "this member cannot confirm that it has every acknowledged write; `kvorum export --local` saves its own state";
 
 pub(crate) struct Saver {
-    node: Node,
+    node: Arc<Node>,
     folder: Folder,
     record: Mutex<Record>,
     dump: Mutex<Status>,
@@ -89,7 +89,7 @@ struct Job {
 
 impl Saver {
     /// Blocks.
-    pub(super) fn new(node: Node, folder: Folder) -> Arc<Saver> {
+    pub(super) fn new(node: Arc<Node>, folder: Folder) -> Arc<Saver> {
         folder.remove_leftovers();
         let record = folder.record();
         Arc::new(Saver {
@@ -145,7 +145,7 @@ impl Saver {
 
     /// Waits until this node has every acknowledged write.
     pub(crate) async fn catch_up(&self) -> io::Result<()> {
-        let barrier = self.node.barrier(Consistency::Linearizable, Instant::now() + CATCH_UP_TIMEOUT);
+        let barrier = self.node.reads().barrier(Consistency::Linearizable, Instant::now() + CATCH_UP_TIMEOUT);
         barrier.await.map(drop).map_err(|_| io::Error::other(NOT_CURRENT))
     }
 

@@ -133,8 +133,8 @@ impl Start {
     pub(crate) fn finish(
         &self,
         prepared: Prepared,
-        opened: Result<Node, OpenError>,
-    ) -> Result<(Node, Arc<Saver>), OpenError> {
+        opened: Result<Arc<Node>, OpenError>,
+    ) -> Result<(Arc<Node>, Arc<Saver>), OpenError> {
         let Prepared { mut record, surveyed, is_member, is_alone, .. } = prepared;
         let folder = &self.folder;
         let node = opened.map_err(|error| if is_alone { self.advise(error) } else { error })?;
@@ -154,7 +154,7 @@ impl Start {
         }
         let [selected, _] = folder.kinds();
         if is_member && compare(folder, &record, selected) == Files::Foreign {
-            node.peers().note_foreign_files();
+            node.report().note_foreign_files();
         }
         self.pass_over(surveyed, &mut record);
         record.sets.retain(|set| folder.flags().names.contains(&set.place));

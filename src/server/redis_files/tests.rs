@@ -47,7 +47,7 @@ impl SharedDisk for Faulty {
     }
 }
 
-async fn start(disk: &Faulty, choice: Option<StartFrom>) -> Result<(Node, Arc<Saver>), OpenError> {
+async fn start(disk: &Faulty, choice: Option<StartFrom>) -> Result<(Arc<Node>, Arc<Saver>), OpenError> {
     let mut server = RedisServer::default();
     server.paths = RedisPaths {
         dump: DUMP.into(),

@@ -8,6 +8,7 @@
 //! A refusal counts only after a barrier: this node may not know yet of a user who was added elsewhere. A permission
 //! counts at once only where the store judges again.
 
+use std::sync::Arc;
 use std::sync::OnceLock;
 
 use tokio::time::Instant;
@@ -29,7 +30,7 @@ const STALE: Error = Error::Unavailable(
 
 /// Checks rights by the accounts that this node has.
 pub(crate) struct Authorizer {
-    pub(in crate::service) node: Node,
+    pub(in crate::service) node: Arc<Node>,
     pub(in crate::service) config: Config,
     /// Set only in a node that runs as `redis-server`.
     pub(in crate::service) configured: OnceLock<ConfiguredUsers>,
@@ -100,7 +101,7 @@ impl Authorizer {
             return Ok(());
         }
         let leader = match self.node.has_heard_leader(self.config.accounts.max_stale) {
-            true => self.node.barrier(Consistency::Linearizable, self.config.deadline()).await.err(),
+            true => self.node.reads().barrier(Consistency::Linearizable, self.config.deadline()).await.err(),
             false => Some(ReadError::NoLeader),
         };
         let (judged, is_empty) = self.node.known_accounts(|accounts, now| {
@@ -227,7 +228,7 @@ impl Authorizer {
             return Ok(());
         }
         // Another shard may have served the read, so this node may lack a new grant.
-        boxed(self.node.barrier(consistency, self.config.deadline())).await?;
+        boxed(self.node.reads().barrier(consistency, self.config.deadline())).await?;
         Ok(check()?)
     }
 
@@ -248,7 +249,7 @@ impl Authorizer {
 
     /// Waits until this node can serve a read of that consistency, if `principal` may read.
     pub(crate) async fn settle(&self, principal: &Principal, consistency: Consistency) -> Result<(), Error> {
-        self.node.barrier(consistency, Instant::now() + self.config.request_timeout).await?;
+        self.node.reads().barrier(consistency, Instant::now() + self.config.request_timeout).await?;
         self.knows(principal)
     }
 

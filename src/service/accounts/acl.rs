@@ -239,7 +239,7 @@ impl Accounts {
             }
         })?;
         // The change is made. After the barrier, the next command on this node meets it too.
-        _ = self.node.barrier(Consistency::Linearizable, self.config.deadline()).await;
+        _ = self.node.reads().barrier(Consistency::Linearizable, self.config.deadline()).await;
         Ok(id)
     }
 }

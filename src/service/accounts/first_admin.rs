@@ -44,7 +44,7 @@ impl Accounts {
         let password = self.logins.passwords.hash(password).await?;
         loop {
             // A node that joins must receive the users before it looks for them.
-            let barrier = self.node.barrier(Consistency::Linearizable, self.config.deadline()).await;
+            let barrier = self.node.reads().barrier(Consistency::Linearizable, self.config.deadline()).await;
             if barrier.is_ok() && self.node.has_users() {
                 return Ok(());
             }

@@ -190,7 +190,7 @@ impl Accounts {
         match check().await {
             Err(Error::WrongPassword) => {
                 // Another node may have just changed the password.
-                self.node.barrier(Consistency::Linearizable, self.config.deadline()).await?;
+                self.node.reads().barrier(Consistency::Linearizable, self.config.deadline()).await?;
                 if known() == before { Err(Error::WrongPassword) } else { check().await }
             }
             checked => checked,

@@ -48,7 +48,7 @@ pub(crate) struct Door {
 
 /// The operations on users, sessions and tokens.
 pub(crate) struct Accounts {
-    pub(in crate::service) node: Node,
+    pub(in crate::service) node: Arc<Node>,
     pub(in crate::service) config: Config,
     pub(in crate::service) access: Arc<Authorizer>,
     pub(in crate::service) audit: Arc<AuditTrail>,
@@ -77,7 +77,7 @@ impl Accounts {
         if !self.door().must_log_in && self.node.has_heard_leader(self.config.accounts.max_stale) {
             // They may belong to a first user whom this node has not applied yet. Without a leader, the client
             // stays anonymous. Boxed, so that the future of every request stays small.
-            let _ = boxed(self.node.barrier(Consistency::Linearizable, self.config.deadline())).await;
+            let _ = boxed(self.node.reads().barrier(Consistency::Linearizable, self.config.deadline())).await;
         }
         self.door().must_log_in
     }
@@ -127,7 +127,7 @@ impl Accounts {
         wanted: Credentials,
     ) -> Result<SessionChange, Error> {
         // Another node may have added the first user a moment ago.
-        self.node.barrier(Consistency::Linearizable, self.config.deadline()).await?;
+        self.node.reads().barrier(Consistency::Linearizable, self.config.deadline()).await?;
         if !self.door().may_register {
             return Err(Error::Forbidden);
         }

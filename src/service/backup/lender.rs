@@ -1,6 +1,7 @@
 //! [`Lender`]: holds snapshots of this shard open for the nodes that assemble backups.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -35,12 +36,12 @@ type Request = (Option<BackupStep>, oneshot::Sender<Bytes>);
 
 /// The snapshots that one node holds open. A task owns each of them.
 pub(crate) struct Lender {
-    node: Node,
+    node: Arc<Node>,
     held: Mutex<BTreeMap<u64, mpsc::Sender<Request>>>,
 }
 
 impl Lender {
-    pub(super) fn new(node: Node) -> Lender {
+    pub(super) fn new(node: Arc<Node>) -> Lender {
         Lender { node, held: Mutex::default() }
     }
 
@@ -59,7 +60,7 @@ impl Lender {
 
     /// Takes a snapshot with every acknowledged write of this shard, and holds it open.
     pub(crate) async fn lend(&self) -> Result<HeldBackup, Error> {
-        self.node.barrier(Consistency::Linearizable, Instant::now() + BARRIER_TIMEOUT).await?;
+        self.node.reads().barrier(Consistency::Linearizable, Instant::now() + BARRIER_TIMEOUT).await?;
         let (backup, state) = read(self.snapshot().await?, |backup| backup.shard_state()).await?;
         let Some(state) = state.filter(|state| !state.is_detached) else {
             return Err(Error::Conflict("it must be readmitted first".into()));

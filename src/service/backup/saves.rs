@@ -25,15 +25,16 @@ impl Backups {
 
     /// Starts a snapshot of this node. [`Error::Conflict`] if one is running.
     pub(crate) async fn begin_snapshot(&self, caller: &Requester) -> Result<(), Error> {
-        let begin =
-            async { self.node.saver().begin_snapshot().map_err(|error| administration("snapshot", error)) };
+        let begin = async {
+            self.node.compactor().begin_snapshot().map_err(|error| administration("snapshot", error))
+        };
         self.audit.as_admin(caller, "snapshot", "", begin).await
     }
 
     /// Starts a compaction of this node's log, which leaves what undo needs. [`Error::Conflict`] if one is running.
     pub(crate) async fn begin_compaction(&self, caller: &Requester) -> Result<(), Error> {
         let begin = async {
-            self.node.saver().begin_compaction(true).map_err(|error| administration("compaction", error))
+            self.node.compactor().begin_compaction(true).map_err(|error| administration("compaction", error))
         };
         self.audit.as_admin(caller, "compact", "", begin).await
     }

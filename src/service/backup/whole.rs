@@ -33,13 +33,13 @@ const MOVING: &str =
 pub(crate) struct Backups {
     pub(crate) lender: Arc<Lender>,
     pub(super) shards: Arc<Shards>,
-    pub(super) node: Node,
+    pub(super) node: Arc<Node>,
     pub(super) audit: Arc<AuditTrail>,
     pub(super) status: Arc<Mutex<Option<BackupStatus>>>,
 }
 
 impl Backups {
-    pub(crate) fn new(node: Node, shards: Arc<Shards>, audit: Arc<AuditTrail>) -> Backups {
+    pub(crate) fn new(node: Arc<Node>, shards: Arc<Shards>, audit: Arc<AuditTrail>) -> Backups {
         Backups { lender: Arc::new(Lender::new(node.clone())), shards, node, audit, status: Arc::default() }
     }
 

@@ -47,7 +47,7 @@ impl Lookout<'_> {
 
 /// The clients of this node that wait for elements.
 pub(crate) struct BlockedClients {
-    pub(in crate::service) node: Node,
+    pub(in crate::service) node: Arc<Node>,
     pub(in crate::service) config: Config,
     pub(in crate::service) failover: Arc<Failover>,
     pub(in crate::service) shards: Arc<Shards>,

@@ -29,7 +29,7 @@ pub(crate) struct EvictionView {
 }
 
 pub(crate) struct EvictionAdmin {
-    pub(in crate::service) node: Node,
+    pub(in crate::service) node: Arc<Node>,
     pub(in crate::service) config: Config,
     pub(in crate::service) access: Arc<Authorizer>,
     pub(in crate::service) audit: Arc<AuditTrail>,

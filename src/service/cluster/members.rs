@@ -35,7 +35,7 @@ impl ClusterView {
 
 /// The members of this node's cluster.
 pub(crate) struct Members {
-    pub(in crate::service) node: Node,
+    pub(in crate::service) node: Arc<Node>,
     pub(in crate::service) config: Config,
     pub(in crate::service) access: Arc<Authorizer>,
     pub(in crate::service) audit: Arc<AuditTrail>,
@@ -146,7 +146,7 @@ impl Members {
                 self.node.ask_to_stop(self.config.deadline()).await
             }
         };
-        if self.node.peers().has_asked_to_stop() {
+        if self.node.report().stop_request().has_asked() {
             // A node may ask for hours, which must not flood the audit trail.
             self.access.administers(&caller.principal).await?;
             stop.await?;

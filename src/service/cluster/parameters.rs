@@ -38,7 +38,7 @@ impl ClusterSettings {
 
     /// The time limit of scripts in milliseconds, as CONFIG GET shows it.
     pub(crate) fn script_millis(&self) -> i64 {
-        let configured = || self.node.scripts().config().max_time.as_millis() as i64;
+        let configured = || self.node.rounds().script_config().max_time.as_millis() as i64;
         self.parameter(Parameter::ScriptMillis).unwrap_or_else(configured)
     }
 }

@@ -20,7 +20,7 @@ use crate::service::keys::Keys;
 
 /// The replicated settings.
 pub(crate) struct ClusterSettings {
-    pub(in crate::service) node: Node,
+    pub(in crate::service) node: Arc<Node>,
     pub(in crate::service) config: Config,
     pub(in crate::service) access: Arc<Authorizer>,
     pub(in crate::service) audit: Arc<AuditTrail>,
@@ -78,7 +78,7 @@ impl ClusterSettings {
     ) -> Result<(), Error> {
         boxed(async move {
             // This node's copy of the settings may be old.
-            self.node.barrier(Consistency::Linearizable, self.config.deadline()).await?;
+            self.node.reads().barrier(Consistency::Linearizable, self.config.deadline()).await?;
             // Frameworks set the notifications at each start, which needs no entry in the log or the audit trail.
             assignments.retain(|(setting, value)| {
                 setting.kind != SettingType::Events || self.value(setting) != *value
@@ -103,7 +103,7 @@ impl ClusterSettings {
                 self.audit.audited(caller, "settings", &describe(&[assignment]), write).await?;
             }
             // The change is made even if this node learns of it later.
-            _ = self.node.barrier(Consistency::Linearizable, self.config.deadline()).await;
+            _ = self.node.reads().barrier(Consistency::Linearizable, self.config.deadline()).await;
             Ok(())
         })
         .await
@@ -129,7 +129,7 @@ impl ClusterSettings {
             return Ok(());
         }
         self.mark_policy(&Context::of_node(self.config.deadline())).await?;
-        Ok(self.node.barrier(Consistency::Linearizable, self.config.deadline()).await.map(drop)?)
+        Ok(self.node.reads().barrier(Consistency::Linearizable, self.config.deadline()).await.map(drop)?)
     }
 
     /// How these assignments endanger the keys of this shard, if they do.

@@ -14,7 +14,7 @@ use crate::service::moves::{AddOptions, Admission, MoveView, Moves, ShardsView};
 
 /// The administration of shards.
 pub(crate) struct Resharding {
-    pub(in crate::service) node: Node,
+    pub(in crate::service) node: Arc<Node>,
     pub(in crate::service) access: Arc<Authorizer>,
     pub(in crate::service) audit: Arc<AuditTrail>,
     pub(in crate::service) moves: Moves,

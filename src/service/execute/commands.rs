@@ -99,7 +99,7 @@ impl Executor {
         let granted = terms.reply_bytes;
         // A command without keys, such as DBSIZE, depends on all writes.
         if consistency == Consistency::Lease && calls.iter().any(|call| call.key_names().next().is_none()) {
-            let barrier = pin!(async { Ok(self.node.barrier(consistency, context.deadline).await?) });
+            let barrier = pin!(async { Ok(self.node.reads().barrier(consistency, context.deadline).await?) });
             self.failover.read_with_quorum(context.started, consistency, barrier).await?;
         }
         loop {
@@ -117,7 +117,7 @@ impl Executor {
             }
             let bytes = replies.bytes.len();
             if context.try_reserve(bytes) {
-                self.node.note_touches(view.take_touches());
+                self.node.reads().note_touches(view.take_touches());
                 return Ok(Some(replies));
             }
             drop((view, replies));

@@ -15,7 +15,7 @@ use crate::service::stats::Counters;
 
 /// Runs requests whose keys belong to this shard. Others fail as misrouted, without an effect.
 pub(crate) struct Executor {
-    pub(in crate::service) node: Node,
+    pub(in crate::service) node: Arc<Node>,
     pub(in crate::service) access: Arc<Authorizer>,
     pub(in crate::service) audit: Arc<AuditTrail>,
     pub(in crate::service) failover: Arc<Failover>,
@@ -48,7 +48,7 @@ impl Executor {
     /// How often this node read the key of an answer in the last second: an estimate from a sample. `None` if it is missing.
     pub(crate) fn uses(&self, answer: &Answer) -> Option<u64> {
         match answer {
-            Answer::Value(Some(found)) | Answer::Collection(found) => Some(self.node.uses(found)),
+            Answer::Value(Some(found)) | Answer::Collection(found) => Some(self.node.reads().uses(found)),
             _ => None,
         }
     }
@@ -65,7 +65,7 @@ impl Executor {
         }
         let needs_look = transaction.principal != Principal::Anonymous || self.node.has_users();
         if needs_look && self.refusal(&transaction, &reads).is_some() {
-            boxed(self.node.barrier(Consistency::Linearizable, context.deadline)).await?;
+            boxed(self.node.reads().barrier(Consistency::Linearizable, context.deadline)).await?;
             self.refusal(&transaction, &reads).map_or(Ok(()), |denial| Err(Error::from(denial)))?;
         }
         context.reserve(self.limit_write(&transaction, &reads)?).await?;

@@ -33,7 +33,11 @@ impl Executor {
         consistency: Consistency,
     ) -> Result<View<'static>, Error> {
         self.access.check_staleness(consistency)?;
-        self.node.view(context.principal, keys, consistency, context.deadline).await?.map_err(|_| exceeded())
+        self.node
+            .reads()
+            .view(context.principal, keys, consistency, context.deadline)
+            .await?
+            .map_err(|_| exceeded())
     }
 
     /// A page of the keys of this shard.
@@ -45,7 +49,8 @@ impl Executor {
     ) -> Result<(Listing, Timestamp), Error> {
         loop {
             self.access.check_staleness(consistency)?;
-            let (page, now) = self.node.list(context.principal, scan, consistency, context.deadline).await?;
+            let (page, now) =
+                self.node.listings().list(context.principal, scan, consistency, context.deadline).await?;
             let page = page?;
             let bytes = page.bytes() + size_of_val(page.items.as_slice());
             if context.try_reserve(bytes) {
@@ -65,8 +70,11 @@ impl Executor {
     ) -> Result<ShardPage, Error> {
         loop {
             self.access.check_staleness(consistency)?;
-            let part =
-                self.node.list_in_order(context.principal, scan, consistency, context.deadline).await??;
+            let part = self
+                .node
+                .listings()
+                .list_in_order(context.principal, scan, consistency, context.deadline)
+                .await??;
             let bytes = part.page.bytes() + size_of_val(part.page.items.as_slice());
             if context.try_reserve(bytes) {
                 return Ok(part);
@@ -88,7 +96,7 @@ impl Executor {
             let bytes = answer_bytes(&read.answer);
             if context.try_reserve(bytes) {
                 if is_use {
-                    self.node.note_use(&read.answer);
+                    self.node.reads().note_use(&read.answer);
                 }
                 return Ok(read);
             }

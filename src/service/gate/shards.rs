@@ -122,7 +122,7 @@ impl Kv {
                 // The values are shared with the store so far. The response copies them.
                 read_limit::check(0, std::iter::once(read_limit::value_bytes(&read.answer) as u64))?;
                 if work.is_use {
-                    self.node.note_use(&read.answer);
+                    self.node.reads().note_use(&read.answer);
                 }
                 let absence = work.is_watch.then(|| self.keys.answer_watch(&query, &read.answer));
                 let mut reply = ReplyMessage::encode(Reply {
@@ -216,7 +216,7 @@ impl Kv {
                 ShardReply::Follow(self.subscriptions.answer_follow(request, context.deadline).await?)
             }
             ShardCall::Report(report) => {
-                ShardReply::Flag(self.node.report_subscribers(report, context.deadline).await)
+                ShardReply::Flag(self.node.peers().report_subscribers(report, context.deadline).await)
             }
             ShardCall::Accounts(request) => {
                 ShardReply::Accounts(self.shards.answer_accounts(request, context.deadline).await?)
@@ -240,9 +240,9 @@ impl Kv {
             }
             ShardCall::TakeBackup(()) => ShardReply::Backup(self.backups.lender.lend().await?),
             ShardCall::Backup(request) => ShardReply::Piece(self.backups.lender.answer(request).await?),
-            ShardCall::KillScript(()) => {
-                ShardReply::Flag(self.node.scripts().kill(context.deadline).await.ok_or(Error::NoLeader)?)
-            }
+            ShardCall::KillScript(()) => ShardReply::Flag(
+                self.node.peers().kill_script(context.deadline).await.ok_or(Error::NoLeader)?,
+            ),
             ShardCall::Write(_) | ShardCall::Read(_) | ShardCall::Execute(_) => return Err(MALFORMED),
         })
     }

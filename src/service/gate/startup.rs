@@ -57,7 +57,7 @@ impl Gate {
         };
         if !kv.node.has_users() && kv.node.contact().leader().is_some() {
             // The first user may be in an entry that this node has not applied yet.
-            kv.node.barrier(Consistency::Linearizable, kv.config.deadline()).await?;
+            kv.node.reads().barrier(Consistency::Linearizable, kv.config.deadline()).await?;
         }
         Ok(kv)
     }

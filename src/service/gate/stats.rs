@@ -246,7 +246,7 @@ impl Gate {
             .is_some_and(|asked| asked.only.is_none_or(|only| only == node.status().node.0));
         if is_compacting {
             // It fails only if a compaction is running already.
-            let _ = node.saver().begin_compaction(false);
+            let _ = node.compactor().begin_compaction(false);
         }
         let traffic = self.traffic.lock();
         Ok(StatsReply {

@@ -101,7 +101,7 @@ impl Keys {
         view.is_touching = true;
         let version = view.version(key)?;
         let entry = view.get(key)?.cloned();
-        self.node.note_touches(view.take_touches());
+        self.node.reads().note_touches(view.take_touches());
         Ok(entry.map(|entry| Versioned {
             value: entry
                 .collection()

@@ -114,7 +114,7 @@ impl Keys {
         consistency: Consistency,
     ) -> Result<Read, Error> {
         let read = self.router.peek(context, query, consistency, true).await?;
-        self.node.note_use(&read.answer);
+        self.node.reads().note_use(&read.answer);
         Ok(read)
     }
 

@@ -167,7 +167,8 @@ impl Keys {
         let KeyScan { database, prefix, limit, values, cursor, .. } = scan.clone();
         let scan =
             OrderedScan { database, prefix, delimiter: String::new(), from: Bytes::new(), limit, values };
-        let is_indexed = timeout_at(self.half_time(), self.node.is_indexed(&caller.principal, &scan));
+        let is_indexed =
+            timeout_at(self.half_time(), self.node.listings().is_indexed(&caller.principal, &scan));
         if cursor != 0 || self.node.is_sharded() || is_indexed.await != Ok(true) {
             return Ok(None);
         }

@@ -13,14 +13,14 @@ use crate::service::shards::reply_of;
 impl Keys {
     /// The source of a stored script, if this shard has it. The read is linearizable.
     pub(crate) async fn script_source(&self, sha: &[u8]) -> Result<Option<Bytes>, Error> {
-        self.node.barrier(Consistency::Linearizable, self.config.deadline()).await?;
+        self.node.reads().barrier(Consistency::Linearizable, self.config.deadline()).await?;
         let sha = String::from_utf8_lossy(sha).to_ascii_lowercase();
         Ok(self.node.registry().script(&sha).map(|script| script.source.clone()))
     }
 
     /// The source of the library of a function, if this shard has it. The read is linearizable.
     pub(crate) async fn function_source(&self, name: &[u8]) -> Result<Option<Bytes>, Error> {
-        self.node.barrier(Consistency::Linearizable, self.config.deadline()).await?;
+        self.node.reads().barrier(Consistency::Linearizable, self.config.deadline()).await?;
         Ok(self.node.registry().libraries().function(name).map(|(library, _)| library.source.clone()))
     }
 
@@ -28,7 +28,8 @@ impl Keys {
     pub(crate) async fn kill_script(&self, caller: &Requester) -> Result<bool, Error> {
         let kill = async {
             let context = &Context::new(caller, self.config.request_timeout);
-            let here = || async { self.node.scripts().kill(context.deadline).await.ok_or(Error::NoLeader) };
+            let here =
+                || async { self.node.peers().kill_script(context.deadline).await.ok_or(Error::NoLeader) };
             let Some(map) = self.shards.known() else { return here().await };
             let kills = map.catalog.shards.iter().map(|shard| async {
                 if self.shards.is_own(shard) {

@@ -26,7 +26,7 @@ use crate::service::stats::{Counters, StatsHistory, Timed};
 
 /// The operations on keys, for every front-end.
 pub(crate) struct Keys {
-    pub(in crate::service) node: Node,
+    pub(in crate::service) node: Arc<Node>,
     pub(in crate::service) config: Config,
     pub(in crate::service) access: Arc<Authorizer>,
     pub(in crate::service) audit: Arc<AuditTrail>,

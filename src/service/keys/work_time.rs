@@ -32,7 +32,7 @@ pub(super) fn work_time(node: &Node, calls: &[Call<'_>], is_atomic: bool, commit
         return large_time;
     }
     // The longer a script may run, the more it can write.
-    let limit = node.scripts().limits().max_time;
+    let limit = node.rounds().script_limits().max_time;
     limit + large_time.max(commit_time).max(limit)
 }
 

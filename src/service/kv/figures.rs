@@ -50,7 +50,7 @@ impl Kv {
         }
         sheet.count(&WATCHERS, &[], self.watches.watchers.count());
         sheet.count(&STORE_HELD, &[], self.node.memory().held_bytes().unwrap_or(0));
-        sheet.count(&SETTINGS_UNAPPLIED, &[], self.node.peers().has_unapplied().into());
+        sheet.count(&SETTINGS_UNAPPLIED, &[], self.node.report().has_unapplied().into());
         sheet.count(&WATCH_BUFFER, &[], self.node.feed().bytes());
         write_store(sheet, &self.node.store_status(), self.eviction_policy(), &status);
         write_log(sheet, &status);
@@ -73,7 +73,7 @@ impl Kv {
         sheet.count(&PUSHES, &[], pubsub.pushes);
         sheet.count(&SLOW_SUBSCRIBERS, &[], pubsub.slow_clients);
         sheet.count(&SCRIPTS, &[], self.scripts().0 as u64);
-        for (reason, count) in self.node.scripts().stops().by_reason() {
+        for (reason, count) in self.node.rounds().script_stops().by_reason() {
             sheet.count(&SCRIPTS_STOPPED, &[reason], count);
         }
     }

@@ -42,7 +42,7 @@ pub struct Kv {
     /// Present if the node runs as `redis-server`.
     pub(crate) redis: Option<Arc<dyn RedisProcess>>,
     pub(in crate::service) executor: Arc<Executor>,
-    pub(in crate::service) node: Node,
+    pub(in crate::service) node: Arc<Node>,
     pub(in crate::service) config: Config,
     pub(super) past: Option<Arc<StatsHistory>>,
     pub(super) started: Instant,
@@ -50,8 +50,8 @@ pub struct Kv {
 
 impl Kv {
     /// Serves the keys of `node`, and keeps its history in `past`.
-    pub fn new(node: Node, config: Config, past: Option<StatsHistory>) -> Kv {
-        node.set_queue_timeout(config.request_timeout);
+    pub fn new(node: Arc<Node>, config: Config, past: Option<StatsHistory>) -> Kv {
+        node.writes().set_queue_timeout(config.request_timeout);
         let keys = Arc::new(keys(&node, config, past.map(Arc::new)));
         let subscriptions = Arc::new(Subscriptions {
             node: node.clone(),
@@ -106,7 +106,7 @@ impl Kv {
 }
 
 /// The path of keys, from the bottom up. The other parts share pieces of it.
-fn keys(node: &Node, config: Config, past: Option<Arc<StatsHistory>>) -> Keys {
+fn keys(node: &Arc<Node>, config: Config, past: Option<Arc<StatsHistory>>) -> Keys {
     let access = Arc::new(Authorizer { node: node.clone(), config, configured: Default::default() });
     let audit = Arc::new(AuditTrail { access: access.clone(), logins: Arc::default(), past: past.clone() });
     audit.logins.passwords.limit(node.memory().sizing().password_hashes());

@@ -33,12 +33,12 @@ impl Kv {
 
     /// The progress and the results of this node's snapshots, or of the files of `redis-server`.
     pub(crate) fn saves(&self) -> Saves {
-        self.redis.as_ref().map_or_else(|| self.node.saver().saves(), |redis| redis.saves())
+        self.redis.as_ref().map_or_else(|| self.node.compactor().saves(), |redis| redis.saves())
     }
 
     /// The oldest state that can be rebuilt from this node's files.
     pub(crate) fn oldest_state(&self) -> Option<Base> {
-        let mut oldest = self.node.saver().oldest_state()?;
+        let mut oldest = self.node.compactor().oldest_state()?;
         oldest.at = self.node.clock_offset().to_wall(oldest.at);
         Some(oldest)
     }
@@ -56,7 +56,7 @@ impl Kv {
 
     /// Ends each script after a short time, or lets scripts run in full again.
     pub(crate) fn set_scripts_stopping(&self, is_stopping: bool) {
-        self.node.scripts().stops().set_stopping(is_stopping);
+        self.node.rounds().script_stops().set_stopping(is_stopping);
     }
 
     /// The accounted bytes of all libraries.

@@ -20,13 +20,13 @@ pub(super) const DETAILS: StatusRequest = StatusRequest { is_confirmed: true, is
 
 /// The changes of the shards: admissions, moves and rules. Its callers check the rights.
 pub(crate) struct Moves {
-    pub(super) node: Node,
+    pub(super) node: Arc<Node>,
     pub(super) shards: Arc<Shards>,
     request_timeout: Duration,
 }
 
 impl Moves {
-    pub(crate) fn new(node: Node, shards: Arc<Shards>, request_timeout: Duration) -> Moves {
+    pub(crate) fn new(node: Arc<Node>, shards: Arc<Shards>, request_timeout: Duration) -> Moves {
         Moves { node, shards, request_timeout }
     }
 
@@ -63,7 +63,7 @@ impl Moves {
         if !self.node.is_sharded() {
             let (cluster, catalog) = (self.node.identity().0, Arc::new(self.first_catalog()));
             self.change_here(Operation::Join { id: ShardId::FIRST, cluster, catalog }).await?;
-            self.node.barrier(Consistency::Linearizable, self.patience()).await?;
+            self.node.reads().barrier(Consistency::Linearizable, self.patience()).await?;
         }
         Ok(())
     }

@@ -33,7 +33,7 @@ impl Moves {
         if self.node.shard().is_none_or(|state| !self.has_duty(&state)) {
             return Ok(false);
         }
-        self.node.barrier(Consistency::Linearizable, self.patience()).await.map_err(Error::from)?;
+        self.node.reads().barrier(Consistency::Linearizable, self.patience()).await.map_err(Error::from)?;
         let Some(state) = self.node.shard().filter(|state| !state.is_detached) else { return Ok(false) };
         let running = state.catalog.moves.first().filter(|running| running.from == state.id);
         let orphan = state.staged().filter(|staged| state.catalog.running(staged.attempt.move_id).is_none());
@@ -82,7 +82,7 @@ impl Moves {
         let frozen_at = Instant::now();
         self.freeze(attempt).await?;
         // The feed must have every entry before the freeze.
-        self.node.barrier(Consistency::Linearizable, self.patience()).await.map_err(Error::from)?;
+        self.node.reads().barrier(Consistency::Linearizable, self.patience()).await.map_err(Error::from)?;
         self.await_pops(&running.slots, FROZEN_POPS_TIMEOUT).await?;
         sender.send_changes().await?;
         let sums = self.node.inspect(|store| {

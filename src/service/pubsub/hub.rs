@@ -109,7 +109,7 @@ impl Hub {
     /// Adds a client that has just passed a barrier, and returns its ID.
     pub(super) fn join(
         self: &Arc<Hub>,
-        node: &Node,
+        node: &Arc<Node>,
         client: Client,
         monitor: impl FnOnce() -> Registration,
     ) -> u64 {
@@ -155,7 +155,7 @@ impl Hub {
             };
             let report = Subscribers::from(Report { sequence, counts });
             let (here, there) = tokio::join!(
-                node.report_subscribers(report.clone(), deadline),
+                node.peers().report_subscribers(report.clone(), deadline),
                 self.report_to_shards(node, report, deadline)
             );
             is_due = !(here && there);
@@ -168,7 +168,7 @@ impl Hub {
         }
     }
 
-    async fn run(self: Arc<Hub>, node: Node, mut monitor: Registration) {
+    async fn run(self: Arc<Hub>, node: Arc<Node>, mut monitor: Registration) {
         tokio::select! {
             () = self.follow(&node, &mut monitor) => {}
             () = self.keep_reporting(&node) => {}

@@ -25,7 +25,7 @@ const KEYS_A_LOCK: usize = 1_024;
 /// A connection's place in the hub. Dropping it ends all its subscriptions and its tracking.
 pub(crate) struct Listener {
     hub: Arc<Hub>,
-    node: Node,
+    node: Arc<Node>,
     id: u64,
     names: [BTreeSet<Bytes>; Scope::ALL.len()],
     prefixes: Vec<Bytes>,
@@ -35,7 +35,7 @@ pub(crate) struct Listener {
 impl Listener {
     /// Joins the hub. `monitor` is called if the hub has to start its task.
     pub(crate) fn new(
-        (hub, node): (Arc<Hub>, Node),
+        (hub, node): (Arc<Hub>, Arc<Node>),
         (principal, mailbox): (Principal, Arc<Mailbox>),
         budget_bytes: u64,
         monitor: impl FnOnce() -> Registration,
@@ -105,7 +105,7 @@ impl Listener {
         routes.monitors.insert(self.id);
         routes.check_monitors();
         let (hub, node) = (Arc::clone(&self.hub), self.node.clone());
-        self.node.scripts().tap().set(Some(Arc::new(move |request: &Request<'_>| {
+        self.node.rounds().tap().set(Some(Arc::new(move |request: &Request<'_>| {
             hub.show_monitors(&node, monitor_line("lua", request, |_| false));
         })));
     }
@@ -164,7 +164,7 @@ impl Drop for Listener {
         let routes = &mut self.hub.state.lock().routes;
         routes.clients.remove(&self.id);
         if routes.monitors.remove(&self.id) && routes.monitors.is_empty() {
-            self.node.scripts().tap().set(None);
+            self.node.rounds().tap().set(None);
         }
         for scope in Scope::ALL {
             self.names(scope).iter().for_each(|name| routes.unsubscribe(self.id, (scope, name)));

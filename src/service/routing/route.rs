@@ -24,7 +24,7 @@ pub(crate) struct Route<'a> {
 
 /// Takes requests to the executor of this shard, or to other shards.
 pub(crate) struct Router {
-    pub(in crate::service) node: Node,
+    pub(in crate::service) node: Arc<Node>,
     pub(in crate::service) failover: Arc<Failover>,
     pub(in crate::service) shards: Arc<Shards>,
     pub(in crate::service) parcels: Arc<Parcels>,

@@ -38,7 +38,7 @@ impl Shards {
     /// `false` if another node has copied meanwhile.
     async fn try_copy(&self, deadline: Instant) -> Result<bool, Error> {
         // This state is read before that of shard 0, so the copy is newer than all copies that it includes.
-        self.node.barrier(Consistency::Linearizable, deadline).await?;
+        self.node.reads().barrier(Consistency::Linearizable, deadline).await?;
         let own = self.node.inspect(|store| {
             Some((store.shard()?.copies, store.accounts().part_hashes(), store.accounts().records()))
         });

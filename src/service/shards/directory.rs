@@ -21,7 +21,7 @@ const DETACHED: Error = Error::Unavailable(
 
 /// The other shards of one node.
 pub(crate) struct Shards {
-    pub(super) node: Node,
+    pub(super) node: Arc<Node>,
     pub(super) map: RwLock<Option<Arc<Map>>>,
     pub(super) peers: Peers,
     /// The sequence of the last tag.
@@ -41,7 +41,7 @@ pub(crate) struct Shards {
 }
 
 impl Shards {
-    pub(crate) fn new(node: Node, quorum_timeout: Duration) -> Shards {
+    pub(crate) fn new(node: Arc<Node>, quorum_timeout: Duration) -> Shards {
         Shards {
             node,
             map: RwLock::default(),

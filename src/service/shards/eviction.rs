@@ -30,7 +30,7 @@ impl Shards {
                 Eviction
             );
         }
-        self.node.barrier(Consistency::Linearizable, deadline).await?;
+        self.node.reads().barrier(Consistency::Linearizable, deadline).await?;
         let reply = self.node.inspect(|store| EvictionReply {
             rules: store.registry().eviction_rules().encode().into(),
             hash: store.registry().eviction_hash(),

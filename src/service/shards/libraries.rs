@@ -63,7 +63,7 @@ impl Shards {
     pub(crate) async fn copy_libraries(&self, deadline: Instant) -> Result<(), Error> {
         while Instant::now() < deadline {
             // This state is read before that of shard 0, so the change never leads to an older one.
-            self.node.barrier(Consistency::Linearizable, deadline).await?;
+            self.node.reads().barrier(Consistency::Linearizable, deadline).await?;
             let registry = self.node.registry();
             let own = registry.libraries();
             let request = LibrariesRequest { hash: own.hash(), ids: own.ids().into_iter().collect() };
@@ -88,7 +88,7 @@ impl Shards {
     ) -> Result<RecordsReply, Error> {
         // The libraries of a restored shard 0 count only once it is readmitted.
         self.map()?;
-        self.node.barrier(Consistency::Linearizable, deadline).await?;
+        self.node.reads().barrier(Consistency::Linearizable, deadline).await?;
         let change =
             self.node.registry().libraries().change_from(request.hash, request.ids.into_iter().collect());
         let encoded = change.map(|change| RegistryChange::Libraries(Box::new(change)).encode().into());

@@ -44,7 +44,7 @@ impl Shards {
         deadline: Instant,
     ) -> Result<StatusReply, Error> {
         if request.is_confirmed {
-            self.node.barrier(Consistency::Linearizable, deadline).await?;
+            self.node.reads().barrier(Consistency::Linearizable, deadline).await?;
         }
         self.local_status(request.is_detailed)
     }
@@ -153,7 +153,7 @@ impl Shards {
         deadline: Instant,
     ) -> Result<u64, Error> {
         let (rules, _) = catalog.proposal.as_ref().ok_or(Error::Internal)?;
-        self.node.barrier(Consistency::Linearizable, deadline).await?;
+        self.node.reads().barrier(Consistency::Linearizable, deadline).await?;
         // New rules could make the shard the owner of a key that waits for its purge.
         let is_at_rest = || {
             self.node.inspect(|store| {

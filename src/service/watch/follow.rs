@@ -24,7 +24,7 @@ impl Subscriptions {
         deadline: Instant,
     ) -> Result<FollowReply, Error> {
         let arrival = Instant::now();
-        self.node.barrier(Consistency::Linearizable, deadline).await?;
+        self.node.reads().barrier(Consistency::Linearizable, deadline).await?;
         let until = deadline.min(Instant::now() + FOLLOW_TIME);
         let mut next = match request.from {
             None => {

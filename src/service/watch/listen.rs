@@ -20,7 +20,7 @@ use crate::service::watchers::Watchers;
 
 /// The operations of subscribers, tracking clients and MONITOR.
 pub(crate) struct Subscriptions {
-    pub(in crate::service) node: Node,
+    pub(in crate::service) node: Arc<Node>,
     pub(in crate::service) config: Config,
     pub(in crate::service) access: Arc<Authorizer>,
     pub(in crate::service) failover: Arc<Failover>,
@@ -65,7 +65,7 @@ impl Subscriptions {
 
     /// Whether a client of this node is in MONITOR. It costs one relaxed load.
     pub(crate) fn is_monitored(&self) -> bool {
-        self.node.scripts().tap().is_on()
+        self.node.rounds().tap().is_on()
     }
 
     /// Shows a command of the client at `source` to the clients in MONITOR, without the words that `is_secret` names.

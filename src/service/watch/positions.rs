@@ -21,7 +21,7 @@ use crate::service::watchers::Watchers;
 
 /// The state that the watches of a node share.
 pub(crate) struct Watches {
-    pub(in crate::service) node: Node,
+    pub(in crate::service) node: Arc<Node>,
     pub(in crate::service) config: Config,
     pub(in crate::service) access: Arc<Authorizer>,
     pub(in crate::service) shards: Arc<Shards>,
@@ -60,7 +60,7 @@ impl Watches {
         let deadline = Context::new(caller, self.config.request_timeout).deadline;
         if scan.cursor == 0 {
             self.access.admits(&caller.principal)?;
-            self.node.barrier(consistency, deadline).await?;
+            self.node.reads().barrier(consistency, deadline).await?;
         }
         let position = match scan.cursor == 0 && self.node.is_sharded() {
             true => boxed(self.fresh_bookmark(consistency, deadline)).await?,

@@ -225,7 +225,7 @@ impl Watches {
         };
         let wait = if request.is_immediate { Duration::ZERO } else { POLL_TIME };
         let until = deadline.min(Instant::now() + wait);
-        self.node.barrier(Consistency::Linearizable, deadline).await?;
+        self.node.reads().barrier(Consistency::Linearizable, deadline).await?;
         let end = self.node.feed().end();
         let start = if request.after.is_empty() { end } else { request.after.parse()? };
         self.node.feed().check(start)?;

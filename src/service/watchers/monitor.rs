@@ -49,14 +49,14 @@ impl Watchers {
     }
 
     /// Registers a watcher that has just passed a barrier.
-    pub(crate) fn register(&self, node: &Node, max_stale: Duration) -> Result<Registration, Error> {
+    pub(crate) fn register(&self, node: &Arc<Node>, max_stale: Duration) -> Result<Registration, Error> {
         let full = |_| Error::Unavailable("this node has reached watch.max_watchers");
         let slot = Arc::clone(&self.slots).try_acquire_owned().map_err(full)?;
         Ok(Registration { _slot: Some(slot), ..self.monitor(node, max_stale) })
     }
 
     /// As [`Watchers::register`], without a slot.
-    pub(crate) fn monitor(&self, node: &Node, max_stale: Duration) -> Registration {
+    pub(crate) fn monitor(&self, node: &Arc<Node>, max_stale: Duration) -> Registration {
         let mut current = self.signal.lock();
         let signal = current.upgrade().filter(|signal| !*signal.borrow()).unwrap_or_else(|| {
             let signal = Arc::new(Signal::new(false));
@@ -79,7 +79,7 @@ impl Registration {
     }
 }
 
-async fn monitor(node: Node, max_stale: Duration, signal: Weak<Signal>) {
+async fn monitor(node: Arc<Node>, max_stale: Duration, signal: Weak<Signal>) {
     let (mut confirmed, mut accounts) = (Instant::now(), None);
     loop {
         sleep(CHECK_INTERVAL.min(max_stale / 4)).await;

@@ -39,7 +39,7 @@ fn seed(disk: &Faulty, peers: &[SocketAddr], n: usize) -> Options {
     options
 }
 
-async fn start(options: Options) -> Result<Node, OpenError> {
+async fn start(options: Options) -> Result<Arc<Node>, OpenError> {
     timeout(PATIENCE, Node::open(options)).await.expect("a start comes to an end")
 }
 

@@ -53,7 +53,7 @@ pub(crate) fn options(disk: &Faulty, clock: &Arc<ManualClock>) -> Options {
     }
 }
 
-pub(crate) async fn open(disk: &Faulty, clock: &Arc<ManualClock>) -> Node {
+pub(crate) async fn open(disk: &Faulty, clock: &Arc<ManualClock>) -> Arc<Node> {
     Node::open(options(disk, clock)).await.expect("the node opens")
 }
 

@@ -28,7 +28,7 @@ impl Committer {
     }
 }
 
-async fn open(disk: &Faulty, committer: Committer, durability: Durability) -> Node {
+async fn open(disk: &Faulty, committer: Committer, durability: Durability) -> Arc<Node> {
     let clock = Arc::new(ManualClock::new(Timestamp(1_700_000_000_000)));
     let options = Options {
         wal: wal::Config { segment_bytes: 64 << 10, durability, ..wal::Config::default() },

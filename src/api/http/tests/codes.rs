@@ -205,7 +205,7 @@ struct Stage {
     full: TestClient<Router>,
     /// No room on the disk.
     no_disk: TestClient<Router>,
-    node: Node,
+    node: Arc<Node>,
 }
 
 /// A server with a user. The second result is a token of theirs.

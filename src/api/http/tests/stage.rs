@@ -31,7 +31,7 @@ pub(super) fn options(seed: Settings, disk: Arc<dyn Disk>) -> Options {
 }
 
 /// A node on a disk in memory.
-async fn node(seed: Settings) -> Node {
+async fn node(seed: Settings) -> Arc<Node> {
     let options = options(seed, Arc::new(Faulty::new()));
     Node::open(options).await.expect("a node on a disk in memory opens")
 }

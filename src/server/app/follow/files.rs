@@ -1,5 +1,6 @@
 //! [`Followed`]: keeps the record of the followed files, and reports what was not applied.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::time::Instant;
@@ -20,7 +21,7 @@ const RETRY_DELAY: Duration = Duration::from_secs(3);
 const MAX_REASON_CHARS: usize = 600;
 
 pub(in crate::server::app) struct Followed {
-    node: Node,
+    node: Arc<Node>,
     password: Option<FollowedPassword>,
     settings: Option<FollowedSettings>,
     record: Record,
@@ -89,6 +90,6 @@ impl Followed {
         if failure.is_some() {
             self.retry_at = Instant::now() + RETRY_DELAY;
         }
-        self.node.peers().set_unapplied(failure);
+        self.node.report().set_unapplied(failure);
     }
 }

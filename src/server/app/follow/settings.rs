@@ -40,7 +40,7 @@ const KEEP_KEYS_ADVICE: &str = "give the settings that the cluster has, or remov
                                 `store.*` or settingsJob.allowEviction=true";
 
 pub(super) struct FollowedSettings {
-    node: Node,
+    node: Arc<Node>,
     path: PathBuf,
     /// The contents at the last attempt, and whether all of them are applied.
     contents: Option<Vec<u8>>,
@@ -62,7 +62,7 @@ impl FollowedSettings {
         let path = opened.setup.config.cluster.settings_file.clone()?;
         let is_empty = opened.is_founder() && opened.node.store_status().keys == 0;
         let api = api_server(&opened.setup.config);
-        opened.node.peers().hold_stop(api.is_some());
+        opened.node.report().stop_request().hold(api.is_some());
         Some(FollowedSettings {
             node: opened.node.clone(),
             path,
@@ -78,13 +78,14 @@ impl FollowedSettings {
     }
 
     pub(super) async fn apply(&mut self, kv: &Kv, record: &mut Record) -> Result<(), String> {
-        let prepares_stop = self.node.peers().has_asked_to_stop() && self.node.peers().is_stop_held();
+        let prepares_stop =
+            self.node.report().stop_request().has_asked() && self.node.report().stop_request().is_held();
         if prepares_stop {
             self.next_contents = self.carried_contents().await.ok();
         }
         let applied = self.apply_contents(kv, record).await;
         if prepares_stop {
-            self.node.peers().hold_stop(false);
+            self.node.report().stop_request().hold(false);
         }
         applied
     }

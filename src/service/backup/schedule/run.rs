@@ -71,7 +71,7 @@ impl Backups {
         // Missing credentials show before the first election ends.
         prefix.with(|_, _| Ok(())).await?;
         // A node without the whole store would miss the record. The lack of a quorum has its own warning.
-        if self.node.barrier(Consistency::Linearizable, Instant::now() + TIMEOUT).await.is_err() {
+        if self.node.reads().barrier(Consistency::Linearizable, Instant::now() + TIMEOUT).await.is_err() {
             return Ok(());
         }
         claim.record = self.node.registry().backup_line;
