@@ -3,7 +3,8 @@
 //! The membership holds one address for each member. A member that starts at a new address sends it to the
 //! leader. If most members move at the same time, they find one another through their seeds.
 
-use super::members::{Members, PRESENCE_TIMEOUT};
+use super::members::Members;
+use super::presence::{PRESENCE_TIMEOUT, Presence};
 use crate::platform::boxed::join_all;
 use crate::raft::ClusterError;
 use crate::raft::peer::message::{Join, Joined, PeerRequest, PeerResponse};
@@ -19,10 +20,8 @@ impl Members {
         address: &str,
     ) -> Result<(), ClusterError> {
         let mut others = effective.nodes().filter(|(id, _)| node != Some(**id));
-        let taken = others.find(|(id, member)| {
-            *member.advertise == *address
-                && (**id == self.node || self.unanswered_for(**id) < PRESENCE_TIMEOUT)
-        });
+        let taken = others
+            .find(|(id, member)| *member.advertise == *address && self.presence(**id) != Presence::Absent);
         match taken {
             Some((id, _)) => Err(ClusterError::Refused(format!(
                 "its address {address} is in use by member {id}: set peer.advertise to a unique address"

@@ -172,7 +172,7 @@ impl Members {
         if voters.is_empty() {
             return Err(ClusterError::Refused("the last voter cannot be removed".into()));
         }
-        let present = || voters.iter().filter(|voter| self.is_present(**voter)).count();
+        let present = || voters.iter().filter(|voter| self.presence(**voter).is_present()).count();
         let left = voters.len();
         let quorum = voters.len() / 2 + 1;
         self.wait_for_answers(deadline, || present() >= quorum).await;
@@ -197,11 +197,13 @@ impl Members {
         if member.learner {
             return refused("it is configured as a learner (cluster.role)");
         }
-        let can_vote =
-            || self.is_present(node) && self.has_caught_up(&self.raft.metrics().borrow_watched(), node);
+        let can_vote = || {
+            self.presence(node).is_present()
+                && self.has_caught_up(&self.raft.metrics().borrow_watched(), node)
+        };
         self.wait_for_answers(deadline, can_vote).await;
         self.check_leads()?;
-        if !self.is_present(node) {
+        if !self.presence(node).is_present() {
             return Err(ClusterError::Unreachable("it is unreachable".into()));
         }
         if !can_vote() {
@@ -341,7 +343,7 @@ impl Members {
         if node == self.node {
             return Some(self.roster.max_level());
         }
-        level_of(self.roster.report(node).filter(|_| self.is_present(node))?.max_level)
+        level_of(self.roster.report(node).filter(|_| self.presence(node).is_present())?.max_level)
     }
 
     /// The request that asks a node to introduce itself.

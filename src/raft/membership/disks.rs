@@ -18,7 +18,8 @@ use openraft::Membership;
 use openraft::async_runtime::WatchReceiver;
 use tokio::time::Instant;
 
-use super::members::{Members, PRESENCE_TIMEOUT};
+use super::members::Members;
+use super::presence::PRESENCE_TIMEOUT;
 use super::sync_latency::FAST_US;
 use crate::model::member::Member;
 use crate::raft::admission::QuorumDisks;
@@ -162,7 +163,7 @@ impl Members {
 
     fn voter_with_space(&self) -> Option<u64> {
         let membership = self.hard_state.membership()?;
-        membership.voter_ids().filter(|id| *id != self.node && self.is_present(*id)).find(|id| {
+        membership.voter_ids().filter(|id| *id != self.node && self.presence(*id).is_present()).find(|id| {
             let report = self.roster.report(*id);
             report.is_some_and(|report| !report.out_of_disk && !report.asks_to_stop && !report.may_stop)
         })

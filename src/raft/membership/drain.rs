@@ -11,6 +11,7 @@ use openraft::async_runtime::WatchReceiver;
 use tokio::time::{Duration, Instant};
 
 use super::members::Members;
+use super::presence::Presence;
 use super::stop_grants::StopGrant;
 use crate::raft::ClusterError;
 
@@ -36,7 +37,7 @@ impl Members {
         let members: BTreeSet<u64> = effective.nodes().map(|(id, _)| *id).collect();
         let voters: BTreeSet<u64> = effective.voter_ids().collect();
         // The whole cluster stops. A missing voter cannot ask, and read replicas may stay.
-        let is_missing = |id: u64| !self.is_present(id) && !self.may_answer(id);
+        let is_missing = |id: u64| matches!(self.presence(id), Presence::Paused | Presence::Absent);
         if voters.iter().all(|id| *id == node || self.asks_to_stop(*id) || is_missing(*id)) {
             return Ok(node);
         }
@@ -44,13 +45,13 @@ impl Members {
         let metrics = self.raft.metrics().borrow_watched().clone();
         let own = self.node;
         let is_back = |id: u64, boot: u128| {
-            let report = self.roster.report(id).filter(|_| self.is_present(id));
+            let report = self.roster.report(id).filter(|_| self.presence(id).is_present());
             report.is_some_and(|report| u128::from(report.boot) != boot && self.has_caught_up(&metrics, id))
         };
         let mut absent = self.absent.0.lock();
         absent.retain(|id, gone| gone.at.elapsed() < GRANT_LIFETIME && !is_back(*id, gone.boot));
         // Permissions of an earlier leader. The last report of a member that never returns must not hold up the others.
-        for id in members.iter().filter(|id| self.is_present(**id)) {
+        for id in members.iter().filter(|id| self.presence(**id).is_present()) {
             if let Some(report) = self.roster.report(*id).filter(|report| report.may_stop) {
                 let boot = report.boot.into();
                 absent.entry(*id).or_insert(StopGrant { boot, at: Instant::now() });
@@ -65,7 +66,8 @@ impl Members {
             )));
         }
         let stays = |id: u64| {
-            id == own && !self.has_hung_disk(own) || self.is_present(id) && self.has_caught_up(&metrics, id)
+            id == own && !self.has_hung_disk(own)
+                || self.presence(id).is_present() && self.has_caught_up(&metrics, id)
         };
         let left = voters.iter().filter(|id| **id != node && stays(**id)).count();
         let quorum = voters.len() / 2 + 1;
@@ -87,7 +89,7 @@ impl Members {
     /// Fails until every reachable voter has answered this leader. A new leader does not know earlier
     /// permissions before that.
     fn check_all_answered(&self, voters: &BTreeSet<u64>) -> Result<(), ClusterError> {
-        let unheard = voters.iter().find(|id| **id != self.node && self.may_answer(**id));
+        let unheard = voters.iter().find(|id| self.presence(**id).is_awaited());
         match unheard {
             Some(id) => Err(ClusterError::Refused(format!("member {id} has not responded yet"))),
             None => Ok(()),

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use super::members::{Members, PRESENCE_TIMEOUT};
+use super::members::Members;
+use super::presence::PRESENCE_TIMEOUT;
 use crate::model::{ClockOffset, NodeId};
 use crate::raft::peer::message::MemberOverview;
 use crate::raft::time::CLOCK_ADVICE;
@@ -84,7 +85,7 @@ impl Members {
         if node == self.node {
             return self.check_latency(self.local.sync_latency().sync_us(), None);
         }
-        if !self.responds(node) {
+        if !self.presence(node).responds() {
             return Latency::default();
         }
         let round_trip_us = roster.round_trip(node).map(|time| time.as_micros() as u64);

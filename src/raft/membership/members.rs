@@ -17,6 +17,7 @@ use parking_lot::Mutex;
 use tokio::time::{Duration, Instant, timeout};
 
 use super::local_report::LocalReport;
+use super::presence::{Heartbeats, PRESENCE_TIMEOUT, Presence};
 use super::stop_grants::StopGrants;
 use crate::model::Level;
 use crate::model::member::Member;
@@ -35,12 +36,6 @@ use crate::raft::write::Batcher;
 
 /// A member has caught up if it lags by at most this many entries.
 const CAUGHT_UP_ENTRIES: u64 = 1_000;
-
-/// A member counts as present for this time after an answer.
-pub(super) const PRESENCE_TIMEOUT: Duration = Duration::from_secs(2);
-
-/// An answer is recent for this time.
-const RECENT_ANSWER: Duration = Duration::from_millis(300);
 
 /// How often a new leader checks whether enough members have answered.
 const ANSWER_CHECK_INTERVAL: Duration = Duration::from_millis(20);
@@ -216,7 +211,7 @@ impl Members {
             let effective = self.effective().await?;
             if let Some((node, known)) = member_of(&effective, incarnation) {
                 if known.advertise != member.advertise {
-                    if self.unanswered_for(node) < PRESENCE_TIMEOUT {
+                    if self.heartbeats(node).presence() != Presence::Absent {
                         let what =
                             "another process with the same data directory responds at its known address";
                         return Err(ClusterError::Refused(what.into()));
@@ -333,7 +328,7 @@ impl Members {
     /// The election counts, not the first commit: a leader that cannot commit is the only node that knows why.
     pub(super) fn since(&self) -> Option<Instant> {
         let mut leads_since = self.leads_since.lock();
-        let Some(term) = self.batcher.term().or_else(|| elected_term(&self.raft, self.node)) else {
+        let Some(term) = self.won_term() else {
             *leads_since = None;
             return None;
         };
@@ -344,6 +339,38 @@ impl Members {
         *self.tally.lock() = HashComparison::default();
         self.forget_stop_grants();
         Some(leads_since.insert((term, Instant::now())).1)
+    }
+
+    fn won_term(&self) -> Option<u64> {
+        self.batcher.term().or_else(|| elected_term(&self.raft, self.node))
+    }
+
+    /// The times from which the presence of a member follows.
+    pub(super) fn heartbeats(&self, node: u64) -> Heartbeats {
+        let leads_since = *self.leads_since.lock();
+        Heartbeats {
+            lead: leads_since
+                .filter(|(term, _)| self.won_term() == Some(*term))
+                .map(|(_, since)| since.elapsed()),
+            response: self.roster.last_answer(node).map(|at| at.elapsed()),
+            unanswered: self.roster.unanswered_since(node).map_or(Duration::ZERO, |at| at.elapsed()),
+        }
+    }
+
+    /// Whether a member lives, as far as the heartbeats of this node tell.
+    pub(crate) fn presence(&self, node: u64) -> Presence {
+        if node == self.node { Presence::Present } else { self.heartbeats(node).presence() }
+    }
+
+    /// The silence of a member, for reports. One that rejects heartbeats because its disk hangs is not silent.
+    pub(super) fn reported_silence(&self, node: u64) -> Duration {
+        self.heartbeats(node).silence().min(self.roster.since_hung_rejection(node).unwrap_or(Duration::MAX))
+    }
+
+    /// The time since a member last gave any sign of life, counted from the start of this lead at the earliest.
+    pub(super) fn silent_for(&self, node: u64) -> Duration {
+        let since = self.since().unwrap_or_else(Instant::now);
+        self.roster.last_heard(node).map_or(since, |at| at.max(since)).elapsed()
     }
 
     /// Lets a new leader wait for answers: until `enough` returns true, the lead is no longer new, or
@@ -375,17 +402,6 @@ impl Members {
         self.assign_roles(&effective).await
     }
 
-    /// Whether a member answers the heartbeats of this node. A young answer to an earlier lead counts too.
-    pub(crate) fn is_present(&self, node: u64) -> bool {
-        let answered = self.roster.last_answer(node);
-        node == self.node || answered.is_some_and(|at| at.elapsed() < PRESENCE_TIMEOUT)
-    }
-
-    /// As [`Members::is_present`], but it also holds through a pause of the heartbeats. It is for reports.
-    pub(crate) fn responds(&self, node: u64) -> bool {
-        self.is_present(node) || self.has_answered(node) && self.unanswered_for(node) < PRESENCE_TIMEOUT
-    }
-
     /// Whether a member has nearly all entries, and goes on storing them.
     pub(super) fn has_caught_up(&self, metrics: &RaftMetrics<TypeConfig>, node: u64) -> bool {
         let replicated = metrics.replication.as_ref().and_then(|all| all.get(&node)).cloned().flatten();
@@ -399,48 +415,6 @@ impl Members {
     /// Whether another member has lately reported that its disk is full.
     pub(super) fn has_full_disk(&self, node: u64) -> bool {
         self.roster.has_full_disk(node, PRESENCE_TIMEOUT) == Some(true)
-    }
-
-    /// Whether a member has answered one of the last few heartbeats, at their usual pace.
-    pub(super) fn has_just_answered(&self, node: u64) -> bool {
-        self.roster.last_answer(node).is_some_and(|at| at.elapsed() < RECENT_ANSWER)
-    }
-
-    /// Whether a member has answered a heartbeat during this lead.
-    pub(super) fn has_answered(&self, node: u64) -> bool {
-        let since = self.since();
-        self.roster.last_answer(node).is_some_and(|at| since.is_some_and(|since| at >= since))
-    }
-
-    /// Whether a member has not answered during this lead yet, but still may.
-    pub(super) fn may_answer(&self, node: u64) -> bool {
-        !self.has_answered(node) && self.unanswered_for(node) < PRESENCE_TIMEOUT
-    }
-
-    /// The time since a member last answered a heartbeat, counted from the start of this lead at the
-    /// earliest. A leader without a quorum pauses its heartbeats, and a member is not silent while it gets none.
-    pub(super) fn unanswered_for(&self, node: u64) -> Duration {
-        let silence = self.since_this_leads(self.roster.last_answer(node));
-        if !self.has_answered(node) {
-            return silence;
-        }
-        let asked_for = self.roster.unanswered_since(node).map_or(Duration::ZERO, |at| at.elapsed());
-        silence.min(asked_for + RECENT_ANSWER)
-    }
-
-    /// As [`Members::unanswered_for`], for reports. A member that rejects heartbeats because its disk hangs is not silent.
-    pub(super) fn reported_silence(&self, node: u64) -> Duration {
-        self.unanswered_for(node).min(self.roster.since_hung_rejection(node).unwrap_or(Duration::MAX))
-    }
-
-    /// The time since a member last gave a sign of life, counted from the start of this lead at the earliest.
-    pub(super) fn silent_for(&self, node: u64) -> Duration {
-        self.since_this_leads(self.roster.last_heard(node))
-    }
-
-    fn since_this_leads(&self, last: Option<Instant>) -> Duration {
-        let since = self.since().unwrap_or_else(Instant::now);
-        last.map_or(since, |at| at.max(since)).elapsed()
     }
 }
 

@@ -14,6 +14,7 @@ mod local_report;
 mod members;
 mod notices;
 pub(crate) mod overview;
+mod presence;
 mod redis_addresses;
 mod roles;
 mod stop_grants;

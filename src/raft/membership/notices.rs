@@ -8,7 +8,8 @@ use std::collections::BTreeMap;
 
 use tokio::time::{Duration, Instant};
 
-use super::members::{Members, PRESENCE_TIMEOUT};
+use super::members::Members;
+use super::presence::PRESENCE_TIMEOUT;
 
 /// Time between two reminders.
 const REMINDER_INTERVAL: Duration = Duration::from_secs(60);
@@ -142,7 +143,9 @@ impl Notices {
         let now = (!self.joined.is_empty()).then(Instant::now);
         self.joined = membership.nodes().map(|(id, _)| (*id, *self.joined.get(id).unwrap_or(&now))).collect();
         for (id, member) in membership.nodes().filter(|(id, _)| **id != members.node) {
-            if self.joined[id].is_some_and(|at| at.elapsed() < JOIN_GRACE) && !members.has_answered(*id) {
+            if self.joined[id].is_some_and(|at| at.elapsed() < JOIN_GRACE)
+                && members.heartbeats(*id).response.is_none()
+            {
                 continue;
             }
             let Some(reason) = members.trouble(*id) else {

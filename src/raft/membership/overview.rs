@@ -9,7 +9,8 @@ use tokio::time::{Duration, Instant, sleep, timeout};
 
 use super::admin::matched;
 use super::latency::{HUNG_DISK, Latencies, Latency};
-use super::members::{CHANGE_TIMEOUT, Members, PRESENCE_TIMEOUT};
+use super::members::{CHANGE_TIMEOUT, Members};
+use super::presence::PRESENCE_TIMEOUT;
 use crate::engine::store::StateHash;
 use crate::model::{Level, NodeId};
 use crate::platform::boxed::boxed;
@@ -153,15 +154,15 @@ impl Members {
     /// Why a member does not answer this leader, or takes no entries or no snapshot; `None` if all is well.
     pub(super) fn trouble(&self, id: u64) -> Option<String> {
         let roster = &self.roster;
-        let responds = self.responds(id);
+        let presence = self.presence(id);
         let unheard = || roster.trouble(id, Purpose::Heartbeats).unwrap_or_else(|| "timed out".into());
         if self.rejects_for_hung_disk(id) {
             return Some(HUNG_DISK.to_owned());
         }
-        if self.may_answer(id) {
+        if presence.is_awaited() {
             return None;
         }
-        if !responds {
+        if !presence.responds() {
             return Some(unheard());
         }
         let lags = {

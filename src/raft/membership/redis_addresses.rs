@@ -7,7 +7,8 @@ use std::collections::BTreeSet;
 
 use tokio::time::{Duration, timeout};
 
-use super::members::{Members, PRESENCE_TIMEOUT};
+use super::members::Members;
+use super::presence::PRESENCE_TIMEOUT;
 use crate::model::member::{Member, check_address};
 use crate::platform::boxed::join_all;
 use crate::raft::peer::message::{MemberId, PeerResponse};

@@ -21,7 +21,7 @@ impl Members {
         let newcomers: Vec<(u64, &Member)> = effective
             .nodes()
             .filter(|(id, member)| !voters.contains(id) && !member.learner)
-            .filter(|(id, _)| self.is_present(**id) && self.has_caught_up(&metrics, **id))
+            .filter(|(id, _)| self.presence(**id).is_present() && self.has_caught_up(&metrics, **id))
             .map(|(id, member)| (*id, member))
             .collect();
         let is_named = |id: u64, name: &str| effective.get_node(&id).is_some_and(|m| *m.advertise == *name);
@@ -61,7 +61,8 @@ impl Members {
     ) -> Option<(u64, u64)> {
         let own = self.node;
         let is_silent = |id: u64| id != own && self.silent_for(id) >= self.config.replace_after;
-        let is_current = |id: u64| id == own || self.is_present(id) && self.has_caught_up(metrics, id);
+        let is_current =
+            |id: u64| id == own || self.presence(id).is_present() && self.has_caught_up(metrics, id);
         effective.nodes().filter(|(old, _)| is_silent(**old)).find_map(|(old, lost)| {
             let is_voter = effective.voter_ids().any(|id| id == *old);
             let (new, _) = effective.nodes().find(|(new, member)| {
@@ -96,7 +97,9 @@ impl Members {
             // Demote the voter that is missed least: a silent one, or else the youngest. Never the leader
             // itself.
             let others = voters.iter().copied().filter(|id| *id != self.node);
-            let Some(demoted) = others.max_by_key(|id| (!self.is_present(*id), *id)) else { return Ok(()) };
+            let Some(demoted) = others.max_by_key(|id| (!self.presence(*id).is_present(), *id)) else {
+                return Ok(());
+            };
             self.change(ChangeMembers::RemoveVoters(BTreeSet::from([demoted])), true).await?;
             tracing::info!(
                 demoted,

@@ -23,7 +23,10 @@ impl Members {
     /// The voters that respond, and whose disks are not known to hang. This node may be one of them.
     pub(super) fn working_voters(&self) -> BTreeSet<u64> {
         let membership = self.leader.membership();
-        membership.voter_ids().filter(|id| self.is_present(*id) && !self.has_hung_disk(*id)).collect()
+        membership
+            .voter_ids()
+            .filter(|id| self.presence(*id).is_present() && !self.has_hung_disk(*id))
+            .collect()
     }
 
     /// Picks the successor among `voters`, if they are a quorum that can elect it. Only reachable, caught-up voters qualify.
@@ -39,11 +42,11 @@ impl Members {
             *node != self.node
                 && voters.contains(node)
                 && only.is_none_or(|only| only == *node)
-                && self.is_present(*node)
+                && self.presence(*node).is_present()
                 && self.has_caught_up(&metrics, *node)
         });
         candidates.max_by_key(|node| {
-            (!self.asks_to_stop(*node), self.has_just_answered(*node), matched(&metrics, *node))
+            (!self.asks_to_stop(*node), self.heartbeats(*node).is_recent(), matched(&metrics, *node))
         })
     }
 
@@ -85,11 +88,11 @@ impl Members {
             _ if has_candidate => unreachable("the successor or a majority cannot store a vote"),
             Some(to) if !voters().any(|voter| voter == to) => refused("it is not a voter"),
             Some(to) if self.rejects_for_hung_disk(to) => refused(HUNG_DISK),
-            Some(to) if !self.is_present(to) => unreachable("it is unreachable"),
+            Some(to) if !self.presence(to).is_present() => unreachable("it is unreachable"),
             Some(to) if self.has_hung_disk(to) => refused(HUNG_DISK),
             Some(_) => refused("it has not caught up yet"),
             None if voters().next().is_none() => refused("there is no other voter"),
-            None if !voters().any(|voter| self.is_present(voter)) => {
+            None if !voters().any(|voter| self.presence(voter).is_present()) => {
                 unreachable("no other voter is reachable")
             }
             None => refused("no other voter has caught up yet"),

@@ -126,7 +126,9 @@ impl Peers {
     pub(crate) fn round_trips(&self) -> Vec<(NodeId, Duration)> {
         let Peers { batcher, leader, members, roster, .. } = self;
         let membership = leader.membership();
-        let present = membership.nodes().filter(|(id, _)| batcher.term().is_some() && members.responds(**id));
+        let present = membership
+            .nodes()
+            .filter(|(id, _)| batcher.term().is_some() && members.presence(**id).responds());
         present.filter_map(|(id, _)| Some((NodeId(*id), roster.round_trip(*id)?))).collect()
     }
 

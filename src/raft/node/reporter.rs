@@ -181,7 +181,7 @@ impl Reporter {
             .nodes()
             .filter(|(id, _)| **id != own)
             .map(|(id, _)| (NodeId(*id), last_index.saturating_sub(matched(&metrics, *id).unwrap_or(0))));
-        let reachable = membership.voter_ids().filter(|id| self.members.responds(*id)).count();
+        let reachable = membership.voter_ids().filter(|id| self.members.presence(*id).responds()).count();
         Some(LeaderFigures { reachable_voters: reachable as u64, lags: lags.collect() })
     }
 }

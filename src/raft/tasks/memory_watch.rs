@@ -186,7 +186,7 @@ impl MemoryWatch {
         self.batcher.term().filter(|_| self.replica.readings.is_cache())?;
         let membership = self.hard_state.membership()?;
         let estimate = |id| {
-            let report = self.roster.report(id).filter(|_| self.members.is_present(id))?;
+            let report = self.roster.report(id).filter(|_| self.members.presence(id).is_present())?;
             let bytes = report.capacity_bytes?;
             Some(Estimate { bytes, sole_bytes: report.sole_capacity_bytes.unwrap_or(bytes) })
         };
@@ -205,8 +205,9 @@ impl MemoryWatch {
         let term = metrics.vote.leader_id.term;
         let voters = || metrics.membership_config.get_joint_config().iter().flatten().copied();
         let peers = || voters().filter(|id| *id != self.node);
-        let are_awaited = first_reports.are_awaited(term, || peers().all(|id| self.members.is_present(id)));
-        let present = peers().filter(|id| self.members.is_present(*id));
+        let are_awaited =
+            first_reports.are_awaited(term, || peers().all(|id| self.members.presence(id).is_present()));
+        let present = peers().filter(|id| self.members.presence(*id).is_present());
         let least_bytes = present.filter_map(|id| self.roster.report(id)?.spare_bytes).min();
         memory.set_peer_spare_bytes(least_bytes.unwrap_or(u64::MAX));
         if !are_awaited {
