@@ -147,7 +147,9 @@ impl Writes {
             let started = Instant::now();
             let result = self.evaluate_here(Arc::clone(&batch), options).await;
             let is_unapplied = matches!(result, Err(WriteError::NoLeader));
-            if !is_unapplied || !options.may_repeat_unchecked(started) && options.has_client_gone().await {
+            if !is_unapplied
+                || options.repeat(true, true, started).checks_client && options.has_client_gone().await
+            {
                 return result;
             }
         }
@@ -257,11 +259,9 @@ impl Writes {
                 let has_core_ended = Instant::now() < wait_until;
                 return Err(if has_core_ended { WriteError::Unavailable } else { WriteError::NoLeader });
             }
-            let is_same_term = rejected_term == Some(leader.term());
-            let is_unchecked = is_same_term && options.may_repeat_unchecked(started);
-            // That round may have waited for slow disks, which is no failover.
-            let limit = if is_first_repeat && is_same_term { deadline } else { wait_until };
-            if !is_unchecked && options.has_client_gone().await || Instant::now() >= limit {
+            let repeat = options.repeat(rejected_term == Some(leader.term()), is_first_repeat, started);
+            let limit = if repeat.is_failover { wait_until } else { deadline };
+            if repeat.checks_client && options.has_client_gone().await || Instant::now() >= limit {
                 return Err(WriteError::NoLeader);
             }
         }

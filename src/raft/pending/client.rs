@@ -9,6 +9,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use tokio::sync::oneshot;
 use tokio::time::{Duration, Instant, timeout_at};
 
+use super::repeat::Repeat;
 use crate::model::Tag;
 use crate::model::limits::MAX_UNCHECKED_DELAY;
 use crate::raft::WriteError;
@@ -84,11 +85,10 @@ impl WriteOptions<'_> {
         WriteOptions { deadline, failover_deadline: None, liveness: None, tag: None }
     }
 
-    /// Whether a write that began at `started` may go to the same leader again, even if its client has closed. That happens
-    /// when a round did not apply, which is no delay that a client would notice.
-    pub(crate) fn may_repeat_unchecked(&self, started: Instant) -> bool {
-        started.elapsed() < MAX_UNCHECKED_DELAY
-            && !self.liveness.is_some_and(|liveness| liveness.needs_reply.load(Relaxed))
+    /// The conditions for another attempt of a write that began at `started`.
+    pub(crate) fn repeat(&self, is_same_term: bool, is_first: bool, started: Instant) -> Repeat {
+        let needs_reply = self.liveness.is_some_and(|liveness| liveness.needs_reply.load(Relaxed));
+        Repeat::decide(is_same_term, is_first, started.elapsed(), needs_reply)
     }
 
     /// Whether the client has closed its connection.

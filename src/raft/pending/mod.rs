@@ -10,6 +10,7 @@ mod held;
 mod lines;
 mod packing;
 mod proposals;
+mod repeat;
 mod wakeup;
 
 pub(crate) use budget::{Budget, BudgetShare};

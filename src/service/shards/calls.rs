@@ -75,8 +75,8 @@ impl Shards {
                 let is_same_term = rejected_term
                     .take()
                     .is_some_and(|term| self.peers.tag_base(shard).is_some_and(|(now, _)| now == term));
-                // A round that did not apply may have waited for slow disks, which is no failover.
-                let limit = if attempt == 2 && is_same_term { deadline } else { give_up.min(deadline) };
+                let repeat = context.write_options().repeat(is_same_term, attempt == 2, started);
+                let limit = if repeat.is_failover { give_up.min(deadline) } else { deadline };
                 if self.peers.is_down(shard) || (attempt > 1 && Instant::now() >= limit) {
                     break;
                 }
@@ -84,8 +84,7 @@ impl Shards {
                 if attempt > shard.members.len() && !self.is_listed(shard) {
                     break;
                 }
-                let is_unchecked = is_same_term && context.write_options().may_repeat_unchecked(started);
-                if is_write && attempt > 1 && !is_unchecked && context.has_client_left().await {
+                if is_write && attempt > 1 && repeat.checks_client && context.has_client_left().await {
                     return Err(Error::NoLeader);
                 }
                 request.tag = is_write.then(|| self.tag(shard)).flatten();
