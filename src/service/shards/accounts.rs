@@ -5,7 +5,7 @@ use tokio::time::Instant;
 use super::directory::Shards;
 use super::wire::reply_of;
 use crate::model::codec::{decode_account, encode_account};
-use crate::model::{AccountRecord, AccountsCopy, Operation, Outcome, Shard, ShardId};
+use crate::model::{AccountRecord, AccountsCopy, Operation, Shard, ShardId};
 use crate::raft::Consistency;
 use crate::service::context::Context;
 use crate::service::error::Error;
@@ -27,17 +27,10 @@ impl Shards {
     pub(crate) async fn copy_accounts(&self, deadline: Instant) -> Result<(), Error> {
         let _alone =
             tokio::time::timeout_at(deadline, self.copying.lock()).await.map_err(|_| Error::Overloaded)?;
-        while !self.try_copy(deadline).await? {
-            if Instant::now() >= deadline {
-                return Err(Error::Overloaded);
-            }
-        }
-        Ok(())
+        self.copy(None, deadline, || self.compare_accounts(deadline)).await
     }
 
-    /// `false` if another node has copied meanwhile.
-    async fn try_copy(&self, deadline: Instant) -> Result<bool, Error> {
-        // This state is read before that of shard 0, so the copy is newer than all copies that it includes.
+    async fn compare_accounts(&self, deadline: Instant) -> Result<(Vec<Operation>, ()), Error> {
         self.node.reads().barrier(Consistency::Linearizable, deadline).await?;
         let own = self.node.inspect(|store| {
             Some((store.shard()?.copies, store.accounts().part_hashes(), store.accounts().records()))
@@ -57,6 +50,7 @@ impl Shards {
         let (mut removed, records) = present.differences(&parts, wanted);
         // All removals share the first entry with the first users, so the shard is never without a user in between.
         let mut records = records.into_iter().peekable();
+        let mut changes = Vec::new();
         while !removed.is_empty() || records.peek().is_some() {
             let mut copy = AccountsCopy {
                 number,
@@ -70,12 +64,10 @@ impl Shards {
                     AccountRecord::Credential(held) => copy.credentials.push(held),
                 }
             }
-            if self.change_here(Operation::Accounts(copy), deadline).await? != Outcome::Configured {
-                return Ok(false);
-            }
+            changes.push(Operation::Accounts(copy));
             number += 1;
         }
-        Ok(true)
+        Ok((changes, ()))
     }
 
     pub(crate) async fn answer_accounts(

@@ -52,12 +52,7 @@ impl Shards {
         rules: EvictionRules,
         deadline: Instant,
     ) -> Result<bool, Error> {
-        let operation = Operation::Registry(RegistryChange::EvictionRules { base, rules: Box::new(rules) });
-        let outcome = match shard {
-            Some(shard) => self.change(shard, operation, deadline).await?,
-            None => self.change_here(operation, deadline).await?,
-        };
-        Ok(outcome == Outcome::Configured)
+        self.try_change(shard, replacement(base, rules), deadline).await
     }
 
     /// Gives a shard rules that shard 0 had after the call. Returns whether all its keys have their class already.
@@ -66,22 +61,23 @@ impl Shards {
         shard: Option<&Shard>,
         deadline: Instant,
     ) -> Result<bool, Error> {
-        while Instant::now() < deadline {
-            // This state is read before that of shard 0, so the change never leads to an older one.
-            let present = self.eviction(shard, deadline).await?;
-            if !self.node.is_sharded() {
-                return Ok(!present.is_reclassifying);
-            }
+        self.copy(shard, deadline, || self.compare_eviction_rules(shard, deadline)).await
+    }
+
+    async fn compare_eviction_rules(
+        &self,
+        shard: Option<&Shard>,
+        deadline: Instant,
+    ) -> Result<(Vec<Operation>, bool), Error> {
+        let present = self.eviction(shard, deadline).await?;
+        if self.node.is_sharded() {
             let wanted = self.eviction(Some(self.map()?.shard(ShardId::FIRST)?), deadline).await?;
-            if present.hash == wanted.hash {
-                return Ok(!present.is_reclassifying);
-            }
-            let rules = EvictionRules::decode(&wanted.rules).ok_or(MALFORMED)?;
-            if self.replace_eviction_rules(shard, present.hash, rules, deadline).await? {
-                return Ok(false);
+            if present.hash != wanted.hash {
+                let rules = EvictionRules::decode(&wanted.rules).ok_or(MALFORMED)?;
+                return Ok((vec![replacement(present.hash, rules)], false));
             }
         }
-        Err(Error::Overloaded)
+        Ok((Vec::new(), !present.is_reclassifying))
     }
 
     /// Gives a new shard the policy of this one, unless it has named its own.
@@ -126,4 +122,8 @@ impl Shards {
         }
         Ok(())
     }
+}
+
+fn replacement(base: u64, rules: EvictionRules) -> Operation {
+    Operation::Registry(RegistryChange::EvictionRules { base, rules: Box::new(rules) })
 }

@@ -7,7 +7,7 @@ use tokio::time::Instant;
 
 use super::directory::Shards;
 use super::wire::reply_of;
-use crate::model::{Operation, Outcome, Phase, RegistryChange, Shard, ShardId};
+use crate::model::{Operation, Phase, RegistryChange, Shard, ShardId};
 use crate::platform::boxed::join_all;
 use crate::raft::Consistency;
 use crate::service::context::Context;
@@ -61,23 +61,21 @@ impl Shards {
 
     /// Brings the libraries of this shard to a state that shard 0 had after the call.
     pub(crate) async fn copy_libraries(&self, deadline: Instant) -> Result<(), Error> {
-        while Instant::now() < deadline {
-            // This state is read before that of shard 0, so the change never leads to an older one.
-            self.node.reads().barrier(Consistency::Linearizable, deadline).await?;
-            let registry = self.node.registry();
-            let own = registry.libraries();
-            let request = LibrariesRequest { hash: own.hash(), ids: own.ids().into_iter().collect() };
-            let map = self.map()?;
-            let reply = self
-                .call(&Context::of_node(deadline), map.shard(ShardId::FIRST)?, ShardCall::Libraries(request))
-                .await?;
-            let Some(change) = reply_of!(reply, Records)?.records.pop() else { return Ok(()) };
-            let change = RegistryChange::decode(&change).ok_or(Error::Internal)?;
-            if self.change_here(Operation::Registry(change), deadline).await? == Outcome::Configured {
-                return Ok(());
-            }
-        }
-        Err(Error::Overloaded)
+        self.copy(None, deadline, || self.compare_libraries(deadline)).await
+    }
+
+    async fn compare_libraries(&self, deadline: Instant) -> Result<(Vec<Operation>, ()), Error> {
+        self.node.reads().barrier(Consistency::Linearizable, deadline).await?;
+        let registry = self.node.registry();
+        let own = registry.libraries();
+        let request = LibrariesRequest { hash: own.hash(), ids: own.ids().into_iter().collect() };
+        let map = self.map()?;
+        let reply = self
+            .call(&Context::of_node(deadline), map.shard(ShardId::FIRST)?, ShardCall::Libraries(request))
+            .await?;
+        let Some(change) = reply_of!(reply, Records)?.records.pop() else { return Ok((Vec::new(), ())) };
+        let change = RegistryChange::decode(&change).ok_or(Error::Internal)?;
+        Ok((vec![Operation::Registry(change)], ()))
     }
 
     /// As shard 0: the change that the requesting shard needs, if it needs one.

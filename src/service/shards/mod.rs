@@ -4,6 +4,7 @@
 
 mod accounts;
 mod calls;
+mod copies;
 mod cross_slot;
 mod directory;
 mod eviction;
