@@ -1,10 +1,8 @@
 //! Kvorum: a replicated, Redis-compatible in-memory key-value store. Keys, TTLs and evictions are replicated with Raft,
 //! so they survive a failover.
 //!
-//! The manual is in `docs`. To read the code, start with `docs/architecture.md`, which shows the layers and the
-//! write and read paths. Each module begins with its purpose and invariants.
-//!
-//! A module imports only from the layers below it. `tests/architecture` enforces this.
+//! The manual is in `docs`. To read the code, start with `src/README.md`, which lists the folders, and `docs/architecture.md`,
+//! which follows a request through them. Each module begins with its purpose and invariants.
 
 #![cfg_attr(not(test), warn(clippy::too_many_lines))]
 

@@ -19,14 +19,13 @@ use crate::model::{
 };
 use crate::platform::clock::{Clock, ManualClock, SystemClock};
 use crate::platform::disk::{Disk, Faulty, Real};
-use crate::raft::Node;
 use crate::raft::consensus::StateMachine;
 use crate::raft::log::{GroupLog, LogStore, PayloadReader};
-use crate::raft::node::Consistency;
 use crate::raft::pending::{Batch, InFlight, ParcelKind, Pending, Proposal};
 use crate::raft::replica::{Applied, Replica};
 use crate::raft::snapshots::Snapshots;
 use crate::raft::types::{Entry, GroupId, TypeConfig, from_wal, to_record, vote_from_wal};
+use crate::raft::{Consistency, Node};
 use crate::storage::snapshot::Folder;
 use crate::storage::wal::{self, Admission, Urgency, Wal};
 

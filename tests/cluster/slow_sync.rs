@@ -125,7 +125,7 @@ async fn a_leader_with_a_slow_disk_hands_over_where_that_helps() {
     let after = Duration::from_secs(3);
     let cluster = Cluster::start(Some(after)).await;
     // Of so many syncs it takes several to make a disk slow: a busy machine may delay one or two.
-    let synced = |node: &Node| node.status().wal.fsync_us.counts.iter().sum::<u64>() > 300;
+    let synced = |node: &Arc<Node>| node.status().wal.fsync_us.counts.iter().sum::<u64>() > 300;
     cluster.write_until(|cluster| cluster.nodes.iter().all(synced).then_some(())).await;
     let (leader, term) = cluster.write_until(Cluster::leads).await;
     // One of the others is slow too: it is not the one to lead.

@@ -60,7 +60,7 @@ impl Rig {
         self.hosts[at].node().map(|(node, _)| node)
     }
 
-    pub(crate) fn leader(&self) -> (usize, Node) {
+    pub(crate) fn leader(&self) -> (usize, Arc<Node>) {
         let leads = |at| Some((at, self.node(at).filter(|node| node.status().role == "leader")?));
         (0..HOSTS).find_map(leads).expect("a leader")
     }

@@ -52,20 +52,18 @@ impl MemberHandles {
                 let receipts = receipts.clone();
                 let member = Arc::clone(&member);
                 async move {
-                    let MemberHandles {
-                        wal, replica, hard_state, health, refuses_entries: was_refused, ..
-                    } = &*member;
+                    let MemberHandles { wal, replica, hard_state, health, was_rejected, .. } = &*member;
                     let append = append.ok()?;
                     member.note(&append);
                     let grant = reserve_space(wal, &append, replica.applied_index()).await;
                     // A log that closes has no space either.
                     let is_refused = grant.is_none() && !health.is_closing();
                     if is_refused {
-                        note_refusal(wal, was_refused);
+                        note_refusal(wal, was_rejected);
                     }
                     let grant = grant?;
                     if grant.is_some() {
-                        was_refused.store(false, Ordering::Relaxed);
+                        was_rejected.store(false, Ordering::Relaxed);
                     }
                     for entry in append.entries.iter().filter(|entry| !entry.trace.is_empty()) {
                         if let Some(context) = Context::from_bytes(&entry.trace) {
@@ -130,9 +128,9 @@ impl MemberHandles {
 }
 
 /// An entry that needs a segment of its own may be the first sign of a full disk.
-fn note_refusal(wal: &Wal, was_refused: &AtomicBool) {
+fn note_refusal(wal: &Wal, was_rejected: &AtomicBool) {
     wal.note_refusal();
-    if !was_refused.swap(true, Ordering::Relaxed) {
+    if !was_rejected.swap(true, Ordering::Relaxed) {
         tracing::warn!("this node rejects entries from the leader: its disk is full");
     }
 }

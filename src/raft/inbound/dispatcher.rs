@@ -120,7 +120,7 @@ impl Dispatcher {
             ask => {
                 let is_heartbeat = matches!(ask, PeerRequest::Append(_));
                 let handles = if is_heartbeat { self.admit_leader(envelope) } else { self.admit(envelope) };
-                handles?.answer(envelope.from.node, ask).await
+                handles?.handle(envelope.from.node, ask).await
             }
         }
     }

@@ -66,7 +66,7 @@ pub(crate) struct MemberHandles {
     /// Most bytes of entries that are accepted and not on disk yet.
     pub(super) max_unflushed_bytes: u32,
     /// Whether the last entries were rejected because the disk is full.
-    pub(super) refuses_entries: AtomicBool,
+    pub(super) was_rejected: AtomicBool,
 }
 
 impl MemberHandles {
@@ -95,11 +95,11 @@ impl MemberHandles {
             lease: parts.lease,
             quiet_until: parts.quiet_until,
             max_unflushed_bytes: 2 * parts.sizer.sizing().replication_bytes(),
-            refuses_entries: AtomicBool::new(false),
+            was_rejected: AtomicBool::new(false),
         }
     }
 
-    pub(super) async fn answer(&self, from: u64, ask: PeerRequest) -> Result<PeerResponse, Rejection> {
+    pub(super) async fn handle(&self, from: u64, ask: PeerRequest) -> Result<PeerResponse, Rejection> {
         Ok(match ask {
             PeerRequest::Vote(ballot) => {
                 PeerResponse::VoteReply(boxed(self.vote(from, ballot, false)).await?)

@@ -9,7 +9,7 @@ use tokio::time::Instant;
 use super::handle::Node;
 use crate::model::{Level, NodeId};
 use crate::platform::boxed::{boxed, spawn_blocking};
-use crate::raft::membership::{Cluster, Latencies, Members};
+use crate::raft::membership::{Cluster, Latencies};
 use crate::raft::peer::message::AdminTask;
 use crate::raft::tasks::retire;
 use crate::raft::{ClusterError, OpenError, Retired};
@@ -153,7 +153,7 @@ impl Node {
     }
 
     async fn run_admin_task(&self, task: AdminTask, deadline: Instant) -> Result<NodeId, ClusterError> {
-        let members: Arc<Members> = Arc::clone(&self.members);
+        let members = Arc::clone(&self.members);
         // Boxed: else the futures of callers nest deeper than the compiler allows in an optimised build.
         let work = boxed(async move { members.administer(task, deadline).await });
         self.run_cluster_task(work).await.map(NodeId)

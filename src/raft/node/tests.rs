@@ -13,14 +13,14 @@ use tokio::time::Instant;
 
 use super::handle::Node;
 use super::open::open;
-use crate::model::{Command, Condition, Expiry, Key, Transaction};
+use crate::model::{Command, Condition, Expiry, Key, Principal, Query, Transaction};
 use crate::platform::clock::SystemClock;
 use crate::platform::disk::Faulty;
 use crate::raft::consensus::Core;
 use crate::raft::parts::Parts;
 use crate::raft::pending::{Proposal, WriteOptions};
 use crate::raft::tasks::Maintenance;
-use crate::raft::{Failure, OpenError, Options, PeerConfig, WriteError};
+use crate::raft::{Consistency, Failure, OpenError, Options, PeerConfig, WriteError};
 use crate::storage::wal;
 
 const WAIT_LIMIT: Duration = Duration::from_secs(60);
@@ -261,4 +261,13 @@ async fn an_unloaded_node_is_not_ready() {
     parts.core.replica.unload();
     assert!(!node.status().ready);
     ends(node).await;
+}
+
+/// Goal: no second node opens the directory while the tasks of one that was dropped may still write to it.
+#[tokio::test]
+async fn a_dropped_node_keeps_its_directory_locked() {
+    let disk = Faulty::new();
+    drop(node(&disk).await);
+    let error = Node::open(options(&disk)).await.err().expect("the directory is locked");
+    assert!(matches!(error, OpenError::Locked(_)), "{error}");
 }

@@ -1,7 +1,7 @@
 //! [`Rewind`]: a start on files that may lack acknowledged writes, after a power cut or in a copy of the directory.
 //!
 //! The store must not give the versions and positions of those writes to others. From level 11 on, the leader sees to that with
-//! its epoch (`raft/node/epochs.rs`). Below that level the log has no such entry. So a node that is the only member skips revisions
+//! its epoch (`raft/tasks/epochs.rs`). Below that level the log has no such entry. So a node that is the only member skips revisions
 //! and log indexes in a snapshot, which version 0.7 opens too.
 
 use std::sync::Arc;

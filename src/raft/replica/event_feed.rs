@@ -10,7 +10,7 @@ use crate::engine::store::Events;
 use crate::model::{Database, Position, Timestamp};
 use crate::raft::feed::{Compacted, FeedReader};
 
-/// Holding this does not make the node count as watched. Only a reader or a wait does.
+/// It holds the replica and not its feed, because each holder of the feed makes the node count as watched.
 pub(crate) struct EventFeed {
     replica: Arc<Replica>,
     cluster: u128,

@@ -26,6 +26,7 @@ use crate::storage::snapshot::Sending;
 /// How long a backup waits for one that streams from the store.
 const STREAM_TIMEOUT: Duration = Duration::from_secs(2);
 
+/// Limits the downloads of backups, and takes a snapshot for each.
 pub(crate) struct Backups {
     replica: Arc<Replica>,
     snapshots: Snapshots,

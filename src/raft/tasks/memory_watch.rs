@@ -39,6 +39,7 @@ const STEP_PAUSE: Duration = Duration::from_millis(1);
 /// A new leader waits this long for the first report of a voter, which may be dead.
 const FIRST_REPORT_TIMEOUT: Duration = Duration::from_secs(1);
 
+/// The memory that this node has and uses.
 pub(crate) struct MemoryWatch {
     node: u64,
     raft: Raft,

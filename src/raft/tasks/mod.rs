@@ -1,6 +1,6 @@
 //! The jobs that a node does by itself. Each has one struct, which holds its state and the parts that it uses.
 //!
-//! `node/start.rs` starts them, and names their tasks.
+//! `node/jobs.rs` starts them, and names their tasks.
 
 mod backup_slots;
 mod backups;

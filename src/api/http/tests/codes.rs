@@ -209,7 +209,7 @@ struct Stage {
 }
 
 /// A server with a user. The second result is a token of theirs.
-async fn with_user(disk: Faulty) -> (Arc<Gate>, String, Node) {
+async fn with_user(disk: Faulty) -> (Arc<Gate>, String, Arc<Node>) {
     let seed = Settings { max_value_bytes: MAX_VALUE_BYTES, ..Settings::default() };
     let node = Node::open(options(seed, Arc::new(disk))).await.expect("a node on a disk in memory opens");
     let accounts = AccountsConfig { open_registration: true, ..AccountsConfig::default() };
@@ -226,7 +226,7 @@ async fn with_user(disk: Faulty) -> (Arc<Gate>, String, Node) {
     (gate, format!("Bearer {}", token.0), node)
 }
 
-async fn router(seed: Settings, disk: Faulty) -> (TestClient<Router>, Node) {
+async fn router(seed: Settings, disk: Faulty) -> (TestClient<Router>, Arc<Node>) {
     let seed = Settings { max_value_bytes: MAX_VALUE_BYTES, ..seed };
     let disk: Arc<dyn Disk> = Arc::new(disk);
     let node = Node::open(options(seed, disk)).await.expect("a node on a disk in memory opens");

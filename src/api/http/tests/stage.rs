@@ -36,7 +36,7 @@ async fn node(seed: Settings) -> Arc<Node> {
     Node::open(options).await.expect("a node on a disk in memory opens")
 }
 
-pub(super) async fn serving(seed: Settings) -> (Arc<Gate>, Node) {
+pub(super) async fn serving(seed: Settings) -> (Arc<Gate>, Arc<Node>) {
     let (gate, node) = (Arc::new(Gate::new()), node(seed).await);
     gate.open(Kv::new(node.clone(), service::Config::default(), None));
     (gate, node)

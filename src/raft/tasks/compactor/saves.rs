@@ -57,11 +57,12 @@ impl Compactor {
         drop(self.runtime.spawn(boxed(async move {
             let result = loop {
                 drop(compactor.snapshots.permit().await);
-                match if keeps_undo {
+                let result = if keeps_undo {
                     compactor.rewrite_log().await
                 } else {
                     compactor.compact().await.map(drop)
-                } {
+                };
+                match result {
                     Err(AdminError::Busy) => sleep(SECOND).await,
                     result => break result,
                 }
