@@ -322,7 +322,8 @@ fn copies_stay_in_their_shard() {
 fn an_aborted_flush_does_not_count() {
     let (mut node, workspace) = node();
     let mut link = Link::to_node(&mut node);
-    link.call("RPUSH queue a b");
+    // A missing key would be checked before the transaction reaches the log.
+    link.calls(&["RPUSH queue a b", "SET k old"]);
     let index = next_index(&node);
     link.calls(&["LPOP queue", "WATCH k"]);
     node.put("/v1/kv/k", b"changed");
